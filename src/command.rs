@@ -66,6 +66,9 @@ pub enum MemberCommand {
     Process(Processing),
     /// With `false`, make the application stop calling `poll`, as if it were busy. With `true`, make it resume polling.
     Poll(bool),
+    /// With `true`, the application blocks in `send()` of its producer, and processes no record. With `false`, that
+    /// call has returned.
+    InSend(bool),
     /// Pause (`true`) or resume (`false`) these partitions. A pause ends when the group revokes the partition.
     Pause(Vec<TopicPartition>, bool),
     /// Close the consumer, so that it leaves its group.

@@ -11,6 +11,7 @@
 //!   `socket.connection.setup.timeout.ms` (KIP-601).
 //! - *CheckingApiVersions*: between *Connecting* and *Ready*, if the broker's process is paused and so does not respond
 //!   to ApiVersions. Times out after `request.timeout.ms`.
+//! - *LoggingIn*: just before *Ready*, if the client has a user.
 //! - *Ready*: requests can be sent, up to the client's limit of in-flight requests.
 //! - *Lost*: a request failed with "disconnected", so all in-flight requests are lost, but the simulated network has
 //!   not reported the disconnect yet. The connection cannot be reopened before then.
@@ -57,6 +58,11 @@ pub enum ConnectionState {
         /// The time at which the ApiVersions request times out.
         give_up_at: Time,
     },
+    /// The client waits for the result of its login, which is the only request in flight.
+    LoggingIn {
+        /// The Kafka release that the connected broker runs.
+        peer: Era,
+    },
     /// The connection is established and ready for requests.
     Ready {
         /// The Kafka release that the connected broker runs, and the settings for the behaviours that differ between
@@ -71,11 +77,12 @@ pub enum ConnectionState {
 impl ConnectionState {
     /// Whether a connection may move from this state to `target`.
     fn is_transition_valid(&self, target: &ConnectionState) -> bool {
-        use ConnectionState::{CheckingApiVersions, Connecting, Disconnected, Lost, Ready};
+        use ConnectionState::{CheckingApiVersions, Connecting, Disconnected, LoggingIn, Lost, Ready};
         match target {
             Connecting { .. } => matches!(self, Disconnected { .. }),
             CheckingApiVersions { .. } => matches!(self, Connecting { .. }),
-            Ready { .. } => matches!(self, Connecting { .. } | CheckingApiVersions { .. }),
+            LoggingIn { .. } => matches!(self, Connecting { .. } | CheckingApiVersions { .. }),
+            Ready { .. } => matches!(self, Connecting { .. } | CheckingApiVersions { .. } | LoggingIn { .. }),
             Lost => !matches!(self, Disconnected { .. } | Lost),
             Disconnected { .. } => !matches!(self, Disconnected { .. }),
         }
@@ -167,9 +174,9 @@ impl Connection {
         !matches!(self.state, ConnectionState::Disconnected { .. } | ConnectionState::Lost)
     }
 
-    /// Whether the connection is waiting for the ApiVersions response.
+    /// Whether the connection is waiting for the ApiVersions response or for its login. Kafka has one state for both.
     pub fn checks_versions(&self) -> bool {
-        matches!(self.state, ConnectionState::CheckingApiVersions { .. })
+        matches!(self.state, ConnectionState::CheckingApiVersions { .. } | ConnectionState::LoggingIn { .. })
     }
 
     /// Returns the time at which the connection attempt or the oldest in-flight request times out.

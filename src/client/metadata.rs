@@ -90,10 +90,14 @@ pub struct Metadata {
     topic_ids: BTreeMap<Topic, TopicId>,
     /// The topics that the client may not describe, according to the last response.
     denied: Vec<Topic>,
+    /// Whether the last response has denied a topic, and no exception has reported that yet.
+    has_new_denial: bool,
     /// Whether the client keeps requesting metadata for as long as a topic that it needs is missing from the responses.
     awaits_topics: bool,
     /// Whether the client lets a broker create the topics that it asks for.
     pub(crate) creates_topics: bool,
+    /// Whether the client refuses to ask a broker that it cannot keep from creating topics.
+    pub(crate) needs_creation_flag: bool,
     /// The number of consecutive Metadata responses in which a requested topic was missing.
     missing_topic_responses: u32,
     /// Tracks when a producer forgets the metadata of its unused topics. `None` for other clients, which never forget
@@ -129,6 +133,11 @@ impl Metadata {
         self.denied.contains(&topic)
     }
 
+    /// Returns whether the last response has denied a topic. It does so once for each response.
+    pub(crate) fn take_denial(&mut self) -> bool {
+        std::mem::take(&mut self.has_new_denial)
+    }
+
     /// Creates metadata that contains only the `bootstrap` nodes.
     pub fn new(era: &Era, back_off: ExponentialBackoff, max_age: Micros, bootstrap: Vec<NodeId>) -> Metadata {
         Metadata {
@@ -144,8 +153,10 @@ impl Metadata {
             topics: SortedMap::new(),
             topic_ids: BTreeMap::new(),
             denied: Vec::new(),
+            has_new_denial: false,
             awaits_topics: false,
             creates_topics: false,
+            needs_creation_flag: false,
             missing_topic_responses: 0,
             idle_topics: None,
             pattern: None,
@@ -537,6 +548,7 @@ impl Metadata {
             let deleted = self.partitions.iter_mut().filter(|(partition, _)| is_deleted(partition.topic));
             deleted.for_each(|(_, known)| known.leader = None);
         }
+        self.has_new_denial = !self.denied.is_empty();
         if misses && self.awaits_topics {
             self.requested = true;
             self.not_before = env.now + self.back_off.wait(self.missing_topic_responses, env.entropy);

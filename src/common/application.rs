@@ -46,6 +46,9 @@ pub struct ApplicationBehaviour {
     /// Whether the application stops before each commit until it is told to poll again. Its driver uses the pause to
     /// flush a producer.
     pub flushes_before_commit: bool,
+    /// Whether the application stops after the records of each `poll` until it is told that their `send()` calls have
+    /// returned.
+    pub waits_for_sends: bool,
     /// With `group.protocol=consumer`, how long `onPartitionsRevoked` takes in a rebalance.
     pub revocation_time: Micros,
     /// With `group.protocol=consumer`, whether the coordinator matches the application's pattern
@@ -56,15 +59,25 @@ pub struct ApplicationBehaviour {
 /// What a consumer's application does after an exception.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub enum AfterException {
-    /// The exception ends the poll loop. If a record threw it, the application closes the consumer.
+    /// The exception ends the poll loop, and the application closes the consumer. After an exception in a rebalance,
+    /// it only stops polling.
     #[default]
     Close,
+    /// The exception ends the process without `close`, and a supervisor starts it again.
+    Restart,
     /// The application catches the exception around the whole loop body, so it drops the rest of the polled records.
     PollAgain,
     /// The application catches the exception around each record, and continues with the next record.
     SkipRecord,
     /// The application seeks back to the record and polls it again.
     Retry,
+}
+
+impl AfterException {
+    /// Returns whether the application catches an exception of `poll`, and calls it again.
+    pub fn polls_again(self) -> bool {
+        !matches!(self, AfterException::Close | AfterException::Restart)
+    }
 }
 
 /// When a consumer's application commits offsets explicitly.

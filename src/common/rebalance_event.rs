@@ -18,7 +18,7 @@ pub enum RebalanceEvent {
     ReadsOn(Vec<TopicPartition>),
     /// `poll` throws an exception with this message.
     Threw(String),
-    /// The group coordinator returned this error, and `poll` throws it to the application.
+    /// `poll` throws the exception for this error. It also occurs outside of rebalances, and without a group.
     Refused(ErrorCode),
 }
 

@@ -91,11 +91,11 @@ impl Consumer {
         self.commit(Commit::Auto, env);
     }
 
-    /// Reports to the application that an offset commit has timed out, and unblocks the call that was waiting for it.
-    pub(super) fn time_out_commit(&mut self, commit: Commit, env: &mut Env<'_>) {
+    /// Reports to the application that an offset commit has failed without a response, and unblocks its call.
+    pub(super) fn give_up_commit(&mut self, commit: Commit, error: CommitError, env: &mut Env<'_>) {
         let positions = self.positions_to_commit(commit).into_iter();
         let offsets = positions.map(|(partition, offset, _)| (partition, offset)).collect();
-        self.report_commit(commit, offsets, Err(CommitError::TimedOut), env);
+        self.report_commit(commit, offsets, Err(error), env);
         self.resume_after_commit(commit, env);
     }
 

@@ -17,8 +17,8 @@
 //!
 //! Aborted records and transaction markers are skipped (`isolation.rs`).
 //!
-//! Left out: for a batch that fails its CRC check (`check.crcs`) or uses a compression type that the consumer's release
-//! lacks, Kafka throws from every `poll`, but this consumer stops reading the partition.
+//! A batch that fails its CRC check (`check.crcs`), or uses a compression type that the consumer's release lacks, stays
+//! in the buffer. `poll` returns the records before it, and then throws (`exceptions.rs`).
 
 use super::isolation::Isolation;
 use super::member::Held;
@@ -196,7 +196,7 @@ impl Consumer {
         {
             if must_wait {
                 self.keep(Kept { fetched, offset: position.offset, broker }, env);
-            } else {
+            } else if has_buffer || self.stuck_at_unreadable_batch().is_none() {
                 self.take_records(fetched, position, broker, env);
             }
         }
@@ -251,13 +251,14 @@ impl Consumer {
             while let Some((batches, last)) = isolation.take_next(&mut fetched.records) {
                 assigned.is_held = true;
                 let until = after(&last, position);
-                let has_more = !fetched.records.is_empty();
+                let has_more = !fetched.records.is_empty() || refused.is_some();
                 self.held.push_back(Held {
                     partition,
                     from,
                     batches,
                     until,
                     has_more,
+                    unreadable: None,
                     broker,
                     high_watermark,
                 });
@@ -276,8 +277,19 @@ impl Consumer {
             }
         }
         if let Some((_, error)) = refused {
-            assigned.transition(FetchState::Stopped);
-            let offset = next.unwrap_or(position).offset;
+            let until = next_ahead.unwrap_or(position);
+            let offset = until.offset;
+            assigned.is_held = true;
+            self.held.push_back(Held {
+                partition,
+                from: offset,
+                batches: Vec::new(),
+                until,
+                has_more: false,
+                unreadable: Some(error),
+                broker,
+                high_watermark,
+            });
             env.note(|| Note::Client(ClientNote::FetchRefused { partition, offset, error }));
         }
         if next.is_some() {

@@ -17,6 +17,8 @@
 //! 7. [`membership`] implements the group protocol. Its requests go to the coordinator on a separate connection
 //!    (`member/`). Commits are in `commits.rs`.
 //!
+//! `poll` throws for a refused login, a denial and an unreadable batch (`exceptions.rs`).
+//!
 //! A test's own code can take the place of the application, and then makes each call itself (`caller`).
 //!
 //! Left out: `max.poll.records` for a consumer without a group, unless a test calls its `poll`.
@@ -26,6 +28,7 @@ pub mod assignor;
 mod back_off;
 mod caller;
 mod commits;
+mod exceptions;
 mod fetcher;
 pub(crate) mod isolation;
 pub mod member;
@@ -50,15 +53,16 @@ use crate::command::{Delivery, MemberCommand, NodeCommand, StartAt};
 use crate::config::ConsumerConfig;
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, NodeId, Offset, TopicPartition};
+use crate::messages::Response;
 use crate::messages::fetch::{FetchPartition, IsolationLevel};
-use crate::messages::{ApiKey, Response};
-use crate::node::{ChannelEvent, Effect, Env, Input, Node};
+use crate::node::{Effect, Env, Input, Node};
 use crate::phases::{Periodic, Phase};
 use crate::rules::client::position_validation::PositionValidation;
 use crate::rules::planted::Planted;
 use crate::time::{Micros, Time};
 use application::ApplicationBehaviour;
 use caller::Caller;
+use exceptions::Exceptions;
 use member::{Held, Member};
 pub use record_offsets::record_ranges;
 use std::collections::VecDeque;
@@ -111,8 +115,9 @@ pub struct Consumer {
     has_stopped_polling: bool,
     /// The fetched records that a consumer without a group has not returned yet.
     kept: Vec<without_group::Kept>,
-    /// The fetched records that `poll` has not returned yet, in a member or for a caller.
+    /// The fetched records that `poll` has not returned yet, in a member or for a caller, and the unreadable batches.
     held: VecDeque<Held>,
+    exceptions: Exceptions,
     /// The calls of a test's own code, if that is the consumer's application.
     caller: Option<Box<Caller>>,
 }
@@ -147,6 +152,7 @@ impl Consumer {
         let mut client = NetworkClient::new(era.clone(), settings.by_rules(&era.rules), bootstrap);
         client.metadata.await_topics(era.rules.missing_topic.asks_again());
         client.metadata.creates_topics = config.allow_auto_create_topics;
+        client.metadata.needs_creation_flag = !config.allow_auto_create_topics;
         client.set_rebootstrap_trigger(config.rebootstrap_trigger);
         client.set_max_idle(config.connections_max_idle);
         Consumer {
@@ -172,6 +178,7 @@ impl Consumer {
             has_stopped_polling: false,
             kept: Vec::new(),
             held: VecDeque::new(),
+            exceptions: Exceptions::default(),
             caller: None,
             config,
         }
@@ -187,6 +194,11 @@ impl Consumer {
             phase(Periodic::Heartbeat, group.heartbeat_interval),
             phase(Periodic::AutoCommit, group.auto_commit_interval),
         );
+    }
+
+    /// Sets the user as which the consumer logs in on each new connection.
+    pub fn log_in_as(&mut self, user: Option<Arc<str>>) {
+        self.client.log_in_as(user);
     }
 
     /// Returns the brokers of the last Metadata response, or `bootstrap.servers` before the first response.
@@ -232,6 +244,15 @@ impl Consumer {
     /// Returns what delays the consumer at the time `now`, apart from what its positions and its group show.
     pub fn obstacles(&self, now: Time) -> Vec<Obstacle> {
         self.client.throttles(now).collect()
+    }
+
+    /// Returns whether `close` or `unsubscribe` has returned, and the consumer has read nothing since.
+    pub fn has_finished_closing(&self) -> bool {
+        match (&self.share, &self.member) {
+            (Some(share), _) => share.has_finished_closing(),
+            (None, Some(member)) => member.is_closed() && !member.has_unsent_requests(),
+            (None, None) => self.assigned().is_empty() || self.exceptions.has_ended,
+        }
     }
 
     /// Returns the share consumer, if this process is one.
@@ -283,7 +304,9 @@ impl Consumer {
         self.client.metadata.want_only(partitions.iter().map(|(partition, _)| partition.topic));
         self.subscriptions = Subscriptions::default();
         self.has_stopped_polling = false;
+        self.revive_application();
         self.kept.clear();
+        self.held.clear();
         for (partition, start) in partitions {
             if self.subscriptions.find(partition).is_none() {
                 self.subscriptions.partitions.push(AssignedPartition::new(partition));
@@ -418,8 +441,17 @@ impl Consumer {
             self.on_lost(call, env);
         }
         self.check_leaders();
+        if !self.held.is_empty() {
+            self.return_records(env);
+        }
+        if self.throw_from_poll(env) && self.has_stopped_polling {
+            self.wake_at = Time::NEVER;
+            return;
+        }
         let mut wake_at = self.send_validations(env).min(self.send_list_offsets(env));
-        if !self.lacks_positions() {
+        if self.stuck_at_unreadable_batch().is_some() {
+            wake_at = wake_at.min(self.next_exception_at(env.now));
+        } else if !self.lacks_positions() {
             wake_at = wake_at.min(self.send_fetches(env));
         }
         self.wake_at = wake_at.min(self.client.deadline(env.now));
@@ -428,13 +460,22 @@ impl Consumer {
 
 impl Consumer {
     fn on_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
+        if let (Some(_), NodeCommand::SetApplication(behaviour)) = (&self.share, &command) {
+            self.behaviour = Arc::clone(behaviour);
+        }
+        let after_exception = self.behaviour.after_exception;
         if self.share.is_some() || matches!(command, NodeCommand::Share(_)) {
             let share = self
                 .share
                 .get_or_insert_with(|| Box::new(share_consumer::ShareConsumer::new(&self.config, env)));
             share.on_command(
                 command,
-                &mut share_consumer::Context { client: &mut self.client, config: &self.config, env },
+                &mut share_consumer::Context {
+                    client: &mut self.client,
+                    config: &self.config,
+                    after_exception,
+                    env,
+                },
             );
             return self.wake_at = share.wake_at;
         }
@@ -477,9 +518,15 @@ impl Node for Consumer {
             return self.on_command(*command, env);
         }
         if let Some(share) = &mut self.share {
+            let after_exception = self.behaviour.after_exception;
             share.on_input(
                 input,
-                &mut share_consumer::Context { client: &mut self.client, config: &self.config, env },
+                &mut share_consumer::Context {
+                    client: &mut self.client,
+                    config: &self.config,
+                    after_exception,
+                    env,
+                },
             );
             return self.wake_at = share.wake_at;
         }
@@ -488,6 +535,9 @@ impl Node for Consumer {
             Some((call, response)) if is_member => self.on_member_response(call, response, env),
             Some((call, response)) => self.on_response(call, response, env),
             None => {}
+        }
+        if let Some(route) = self.client.take_refused_login().filter(|_| is_member) {
+            self.on_refused_login(route, env);
         }
         if self.caller.is_some() {
             self.run_call(env);

@@ -28,8 +28,7 @@ use super::membership::{FencedPolls, Phase, RebalanceEvent};
 use super::record_offsets::record_ranges;
 use super::subscription_state::{FetchState, Position};
 use super::work::RecordRange;
-use crate::command::Delivery;
-use crate::command::StartAt;
+use crate::command::{CommitError, Delivery, StartAt};
 use crate::common::AfterException;
 use crate::error::ErrorCode;
 use crate::messages::ApiKey;
@@ -49,13 +48,15 @@ impl Consumer {
         self.report_processed(env);
         let mut wake_at = loop {
             let now = env.now;
-            match self.member_mut().application.doing {
+            let application = &self.member_mut().application;
+            match application.doing {
                 Doing::Nothing => break Time::NEVER,
                 Doing::Polls { until } => {
                     if let Some(again) = self.poll_once(until, env) {
                         break again;
                     }
                 }
+                Doing::Works { .. } if application.is_held_by_send() => break Time::NEVER,
                 Doing::Works { until } if until > now => break until,
                 Doing::Works { .. } => self.finish_work(env),
                 Doing::Commits { .. } | Doing::Closes => {
@@ -137,10 +138,8 @@ impl Consumer {
         if let Some(polls) = self.member_mut().membership.take_fenced_poll() {
             return self.throw_fenced(polls, env);
         }
-        let member = self.member_mut();
-        if let Some(error) = member.denial.take().filter(|_| env.now >= member.throws_again_at) {
-            member.throws_again_at = env.now + POLL_TIMEOUT;
-            return self.throw(error, env);
+        if self.throw_from_poll(env) {
+            return None;
         }
         self.handle_join_responses(env);
         self.apply_rebalance_events(env);
@@ -179,7 +178,17 @@ impl Consumer {
             }
             let lacks_positions = self.lacks_positions();
             let (given, has_moved) = if lacks_positions { (0, false) } else { self.return_records(env) };
-            let fetches = if lacks_positions { Time::NEVER } else { self.send_fetches(env) };
+            let is_stuck = given == 0 && self.exceptions.unthrown.is_some();
+            if is_stuck && self.throw_from_poll(env) {
+                return None;
+            }
+            let fetches = if is_stuck {
+                self.next_exception_at(env.now)
+            } else if lacks_positions {
+                Time::NEVER
+            } else {
+                self.send_fetches(env)
+            };
             if given > 0 {
                 env.note(|| Note::Client(ClientNote::PollReturned { records: given }));
                 if self.member_mut().application.on_records(env.now) {
@@ -218,35 +227,21 @@ impl Consumer {
     /// Throws FencedInstanceIdException from `poll`. The result is that of [`Self::poll_once`].
     #[cold]
     fn throw_fenced(&mut self, polls: FencedPolls, env: &mut Env<'_>) -> Option<Time> {
-        let retry_at = env.now + POLL_TIMEOUT;
-        let member = self.member_mut();
         // If every call throws, a real application spins. The simulated one calls `poll` once per `POLL_TIMEOUT`.
         if polls == FencedPolls::Always {
-            if env.now < member.throws_again_at {
-                return Some(member.throws_again_at);
+            if env.now < self.exceptions.next_at {
+                return Some(self.exceptions.next_at);
             }
-            member.throws_again_at = retry_at;
+            self.exceptions.next_at = env.now + POLL_TIMEOUT;
         }
-        self.throw(ErrorCode::FENCED_INSTANCE_ID, env)
-    }
-
-    /// Lets the next `poll` throw `error`, if it is an authorization error. A real application would get one for each
-    /// denied request. The simulated one gets at most one per `POLL_TIMEOUT`.
-    pub(super) fn throw_if_denied(&mut self, error: ErrorCode) {
-        if let Some(member) = self.member.as_deref_mut().filter(|_| error.is_denial()) {
-            member.denial = Some(error);
-        }
-    }
-
-    /// Throws an exception from `poll`. The result is that of [`Self::poll_once`].
-    #[cold]
-    fn throw(&mut self, error: ErrorCode, env: &mut Env<'_>) -> Option<Time> {
         let application = &mut self.member_mut().application;
         match application.survives_exceptions() {
             true => application.poll(env.now),
             false => application.doing = Doing::Nothing,
         }
-        env.push(Effect::Deliver(Delivery::Rebalanced(RebalanceEvent::Refused(error))));
+        self.exceptions.has_ended |= self.behaviour.after_exception == AfterException::Restart;
+        let fenced = RebalanceEvent::Refused(ErrorCode::FENCED_INSTANCE_ID);
+        env.push(Effect::Deliver(Delivery::Rebalanced(fenced)));
         None
     }
 
@@ -338,8 +333,8 @@ impl Consumer {
         for (partition, offset) in exception.seeks {
             self.seek(partition, StartAt::Offset(offset), env);
         }
-        if then == AfterException::Close && !self.member_mut().is_closed() {
-            self.close(env);
+        if !then.polls_again() {
+            self.end_application(env);
         }
         true
     }
@@ -379,10 +374,12 @@ impl Consumer {
         let member = self.member_mut();
         let commit = if member.application.doing == Doing::Closes { Commit::Close } else { Commit::Sync };
         let until = member.commit_until;
-        if until <= env.now {
+        let fatal = self.client.take_fatal_error().map(CommitError::Kafka);
+        let member = self.member_mut();
+        if let Some(error) = fatal.or((until <= env.now).then_some(CommitError::TimedOut)) {
             member.commit_again_at = None;
             member.forget_commit(commit);
-            self.time_out_commit(commit, env);
+            self.give_up_commit(commit, error, env);
             return None;
         }
         match member.commit_again_at {
@@ -444,6 +441,15 @@ impl Consumer {
             };
             if ClientCheck::BufferAtFormerPosition.decides(position.offset != held.from) {
                 continue;
+            }
+            if let Some(error) = held.unreadable {
+                // The batch stays first in the buffer, so the other partitions get no turn either.
+                assigned.is_held = true;
+                self.held.push_front(held);
+                if given == 0 {
+                    self.exceptions.unthrown = Some(error);
+                }
+                break;
             }
             let (count, next, batches) = held.take(position, most - given);
             given += count;
@@ -552,6 +558,7 @@ mod tests {
             batches,
             until,
             has_more: false,
+            unreadable: None,
             broker: BrokerId(1),
             high_watermark: Offset(100),
         }

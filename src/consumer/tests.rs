@@ -429,12 +429,15 @@ fn the_preferred_read_replica_is_used_until_it_returns_an_error() {
 }
 
 #[test]
-fn a_corrupt_batch_stops_the_partition() {
+fn poll_throws_at_a_corrupt_batch() {
     let mut bench = reading("2.8", &[]);
     let sent = bench.take(ApiKey::Fetch);
     let mut corrupt = batch(6, 1, 2);
     corrupt.header.crc ^= 1;
     fetched(&mut bench, &sent, vec![batch(5, 1, 2), corrupt]);
+    let thrown = membership::RebalanceEvent::Refused(ErrorCode::CORRUPT_MESSAGE);
+    assert_eq!(bench.delivered.pop_back(), Some(Delivery::Rebalanced(thrown)));
+    assert!(bench.node.has_ended());
     assert_eq!(polled(&mut bench), [(0, 5, 6)]);
     let (partition, offset, error) = (orders(0), Offset(6), ErrorCode::CORRUPT_MESSAGE);
     assert!(bench.notes.contains(&ClientNote::FetchRefused { partition, offset, error }));

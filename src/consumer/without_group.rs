@@ -30,7 +30,10 @@ impl Consumer {
     pub(super) fn on_call_without_group(&mut self, call: MemberCommand, env: &mut Env<'_>) {
         match call {
             MemberCommand::Pause(partitions, is_paused) => self.subscriptions.pause(&partitions, is_paused),
-            MemberCommand::Poll(polls) => self.has_stopped_polling = !polls,
+            MemberCommand::Poll(polls) => {
+                self.has_stopped_polling = !polls;
+                self.revive_application();
+            }
             MemberCommand::Close | MemberCommand::Unsubscribe => self.assign(Vec::new(), env),
             other => unreachable!("only a consumer with a group can execute {other:?}"),
         }

@@ -91,6 +91,11 @@ impl Work {
         done
     }
 
+    /// Makes the records that are being processed take longer.
+    pub(super) fn delay(&mut self, by: Micros) {
+        self.busy.iter_mut().for_each(|busy| busy.until += by);
+    }
+
     fn first_done(&self) -> Option<usize> {
         (0..self.busy.len()).min_by_key(|index| self.busy[*index].until)
     }

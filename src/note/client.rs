@@ -127,6 +127,13 @@ notes! {
             /// The id of the `send()` call that is waiting for space in the producer's buffer.
             send: SendId,
         },
+        /// A `send()` call returns after it has blocked the application's thread for at least a second.
+        SendReturns {
+            /// How long the call has blocked.
+            lasted: Micros,
+            /// The number of calls that have become due meanwhile, and that the thread has not made yet.
+            queued: usize,
+        },
         /// The producer's `send()` loops forever. Some Kafka releases have this bug when `batch.size=0`. The
         /// simulator's name for the bug is `empty-batch-size`.
         SendHangs {
@@ -267,7 +274,7 @@ notes! {
             /// The error.
             error: crate::error::ErrorCode,
         },
-        /// A share consumer stops, because it cannot join its group or a fetch has an error that it does not retry.
+        /// An exception from `poll` ends the application of a share consumer.
         ShareConsumerFailed {
             /// The error.
             error: crate::error::ErrorCode,

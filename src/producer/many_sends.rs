@@ -6,6 +6,7 @@
 //! original call ([`Delivery::Taken`]). Merging does not change which partition or batch a record goes to.
 
 use super::Producer;
+use super::application::Call;
 use super::batches::is_larger_than;
 use crate::command::{Delivery, ProducerRecord, SendId};
 use crate::ids::{Topic, TopicPartition};
@@ -33,7 +34,7 @@ impl Producer {
         while let Some(record) = records.next() {
             let (key, value) = (record.key.clone(), record.value.clone());
             let (effects, left) = (env.effects.len(), records.len());
-            self.enqueue_send(send, to, vec![record], timestamp_from_end(timestamps, left + 1), env);
+            self.enqueue(Call::Send(send, to, vec![record], timestamp_from_end(timestamps, left + 1)), env);
             // Try to append the record to a batch now. Skip the attempt if an earlier record is already waiting for
             // buffer memory: no memory is freed during this loop, so this record must wait too.
             if !self.accumulator.is_exhausted {

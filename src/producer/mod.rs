@@ -1,7 +1,8 @@
 //! A producer (`KafkaProducer`): collects the records of an application's `send()` calls into batches, and sends them
 //! to the partition leaders.
 //!
-//! 1. A `send()` call for an unknown topic waits for metadata, for up to `max.block.ms` ([`Producer`]).
+//! 1. A `send()` call for an unknown topic waits for metadata, for up to `max.block.ms` ([`Producer`]). The
+//!    application's later calls wait behind it (`application`).
 //! 2. If the call names no partition, the [`partitioner`] chooses one. The records are appended to one or more
 //!    [`batches`], which wait in the queue of their partition ([`accumulator`]). Each batch uses `batch.size` bytes of
 //!    `buffer.memory`, or its own size if that is larger, until it completes. If too little memory is free, `send()`
@@ -20,6 +21,7 @@
 //! A producer that is closed sends its remaining batches and exits (`closing`).
 
 pub mod accumulator;
+mod application;
 pub mod batches;
 #[cfg(test)]
 mod batching_tests;
@@ -56,8 +58,9 @@ use crate::phases::Phase;
 use crate::rules::client::empty_batch_size::EmptyBatchSize;
 use crate::rules::client::new_partition::NewPartition;
 use crate::rules::planted::Planted;
-use crate::time::{Time, Timestamp};
+use crate::time::{Micros, Time, Timestamp};
 use accumulator::Accumulator;
+use application::Call;
 use batches::{ProducerBatch, is_larger_than, record_size_at_most};
 use drain_order::DrainOrder;
 use partitioner::{Choice, Partitioner};
@@ -67,6 +70,9 @@ use sends::Sends;
 use sequences::Sequences;
 use std::collections::VecDeque;
 use transaction_manager::Transactions;
+
+/// A story tells that `send()` has blocked for at least this long.
+const LONG_BLOCK: Micros = Micros(1_000_000);
 
 /// A simulated process that runs one Kafka producer.
 #[derive(Clone, Debug)]
@@ -85,24 +91,22 @@ pub struct Producer {
     hangs: bool,
     /// Whether the sender thread is alive.
     has_sender: bool,
-    /// Whether the application has called `close()`, or will call `close()` as soon as its blocked `send()` returns.
+    /// Whether the application has called `close()`.
     is_closing: bool,
     client: NetworkClient,
     accumulator: Accumulator,
     partitioner: Partitioner,
-    /// The `send()` calls that are waiting for metadata or for buffer memory, oldest first.
+    /// Whether the application has several threads, so that a blocked `send()` call does not delay the others.
+    has_threads: bool,
+    /// The calls that the application's thread has not reached yet, oldest first.
+    queued_calls: VecDeque<Call>,
+    /// The `send()` calls that are waiting for metadata or for buffer memory, oldest first. There is at most one for
+    /// each thread.
     blocked: VecDeque<BlockedSend>,
-    /// The approximate memory use of the records of the blocked `send()` calls, in bytes.
+    /// The approximate memory use of the records of the blocked and the queued `send()` calls, in bytes.
     held_by_blocked: u64,
-    /// Two values saved when the producer last retried its blocked `send()` calls: the number of calls that stayed
-    /// blocked, and the version of the cached metadata. They let the next retry skip calls whose wait cannot be over.
-    checked_sends: (usize, u64),
     /// An upper bound of how much of `buffer.memory` is in use. It is exact while a `send()` call waits for memory.
     memory_in_use: u64,
-    /// The last time at which a blocked `send()` call got its buffer memory. For the calls queued behind it, the
-    /// `max.block.ms` timeout starts no earlier than this time. A real single-threaded application could not have made
-    /// those calls while it was blocked.
-    resumed_at: Time,
     in_flight: Vec<InFlightProduce>,
     /// The earliest time at which an in-flight batch expires.
     in_flight_expires: Time,
@@ -128,7 +132,8 @@ struct BlockedSend {
     records: Vec<ProducerRecord>,
     /// The timestamp that the application has given the records, if any.
     timestamp: Option<Timestamp>,
-    gives_up_at: Time,
+    /// When the application's thread made the call.
+    called_at: Time,
     /// The version of the producer's cached metadata when the `send()` call started to wait. A higher version shows
     /// that the metadata has been updated since.
     since: u64,
@@ -175,11 +180,11 @@ impl Producer {
             partitioner: Partitioner::new(&config, &era),
             accumulator: Accumulator::of_release(&config, &era),
             client,
+            has_threads: false,
+            queued_calls: VecDeque::new(),
             blocked: VecDeque::new(),
             held_by_blocked: 0,
-            checked_sends: (0, 0),
             memory_in_use: 0,
-            resumed_at: Time::ZERO,
             in_flight: Vec::new(),
             in_flight_expires: Time::NEVER,
             sends: Sends::default(),
@@ -188,6 +193,11 @@ impl Producer {
             leaders: Vec::new(),
             config,
         }
+    }
+
+    /// Sets the user as which the producer logs in on each new connection.
+    pub fn log_in_as(&mut self, user: Option<std::sync::Arc<str>>) {
+        self.client.log_in_as(user);
     }
 
     /// Returns the brokers of the last Metadata response, or `bootstrap.servers` before the first response.
@@ -299,19 +309,15 @@ impl Producer {
             env.push(Effect::Deliver(Delivery::Failed { send, partition, error, may_have_been_appended }));
             return self.on_refused_send(error, env);
         }
-        if self.hangs || self.never_returns(partition, &records) {
-            if !std::mem::replace(&mut self.hangs, true) {
-                env.note(|| Note::Client(ClientNote::SendHangs { send }));
-            }
-            return;
+        if self.never_returns(partition, &records) {
+            self.hangs = true;
+            return env.note(|| Note::Client(ClientNote::SendHangs { send }));
         }
         self.client.metadata.use_topic(partition.topic, env.now);
         self.held_by_blocked += size_at_most(&records);
-        let gives_up_at = env.now + self.config.max_block;
-        let waits_for_memory = false;
+        let (called_at, waits_for_memory) = (env.now, false);
         let since = self.client.metadata.version();
-        let blocked =
-            BlockedSend { send, partition, records, timestamp, gives_up_at, since, waits_for_memory };
+        let blocked = BlockedSend { send, partition, records, timestamp, called_at, since, waits_for_memory };
         self.blocked.push_back(blocked);
     }
 
@@ -321,9 +327,9 @@ impl Producer {
         u64::from(self.config.max_request_size).min(self.config.buffer_memory.unwrap_or(u64::MAX))
     }
 
-    /// Returns the time at which a blocked `send()` call reaches `max.block.ms`.
-    fn gives_up_at(&self, blocked: &BlockedSend) -> Time {
-        blocked.gives_up_at.max(self.resumed_at + self.config.max_block)
+    /// Returns the time at which the oldest blocked `send()` call reaches `max.block.ms`.
+    fn gives_up_at(&self) -> Time {
+        self.blocked.front().map_or(Time::NEVER, |blocked| blocked.called_at + self.config.max_block)
     }
 
     /// Returns whether `send()` would hang forever for these records. Some Kafka releases loop forever while choosing a
@@ -335,24 +341,22 @@ impl Producer {
 
     /// Retries the `send()` calls that are waiting for metadata or buffer memory. If the wait is over, a call appends
     /// its records to a batch. If the call has timed out, it fails.
-    ///
-    /// As an optimization, once one call turns out to be still blocked, the later calls that were blocked at the
-    /// previous check are skipped. No call is skipped if new metadata has arrived or memory has become free.
     fn admit(&mut self, env: &mut Env<'_>) {
         let version = self.client.metadata.version();
-        let mut known = if self.checked_sends.1 == version { self.checked_sends.0 } else { 0 };
-        let waits_for_memory = self.accumulator.is_exhausted;
         let (mut place, mut is_full) = (0, false);
         while let Some(blocked) = self.blocked.get(place) {
-            let BlockedSend { send, partition, since, timestamp, .. } = *blocked;
+            let BlockedSend { send, partition, since, timestamp, called_at, .. } = *blocked;
             let timestamp = timestamp.unwrap_or(env.wall);
-            let mut gives_up_at = self.gives_up_at(blocked);
+            let mut gives_up_at = called_at + self.config.max_block;
             let known_count = self.client.metadata.partition_count(partition.topic);
             let count = known_count.filter(|count| partition.partition < *count);
             let throws =
                 known_count.is_some() && count.is_none() && self.new_partition.gives_up(version > since);
             let is_denied = version > since && self.client.metadata.is_denied(partition.topic);
-            if throws || is_denied {
+            // Only a call that waits for metadata sees a refused login. The sender retries the batches silently.
+            let fatal = if count.is_none() { self.client.take_fatal_error() } else { None };
+            let refusal = fatal.or(is_denied.then_some(ErrorCode::TOPIC_AUTHORIZATION_FAILED));
+            if throws || refusal.is_some() {
                 gives_up_at = env.now;
             }
             is_full = is_full || count.is_some() && !self.has_memory_for(place, timestamp);
@@ -365,16 +369,13 @@ impl Producer {
                     env.note(|| Note::Client(ClientNote::BufferFull { send }));
                 }
                 place += 1;
-                if place < known && (is_full || !waits_for_memory) {
-                    place = known;
-                }
                 continue;
             }
-            known -= usize::from(place < known);
             let blocked =
                 self.blocked.remove(place).expect("the loop condition found a blocked send at this index");
-            if goes.is_some() && blocked.waits_for_memory {
-                self.resumed_at = env.now;
+            let (lasted, queued) = (env.now.since(called_at), self.queued_calls.len());
+            if lasted >= LONG_BLOCK {
+                env.note(|| Note::Client(ClientNote::SendReturns { lasted, queued }));
             }
             let records = blocked.records;
             self.held_by_blocked -= size_at_most(&records);
@@ -383,10 +384,10 @@ impl Producer {
                 let partition = self.place(partition, &records[0], timestamp, count, env);
                 self.append(send, partition, records, timestamp, had_to, env);
             } else {
-                let error = match throws {
-                    _ if is_denied => ClientError::Kafka(ErrorCode::TOPIC_AUTHORIZATION_FAILED),
-                    true => ClientError::NoSuchPartition,
-                    false => ClientError::TimedOut,
+                let error = match refusal {
+                    Some(error) => ClientError::Kafka(error),
+                    None if throws => ClientError::NoSuchPartition,
+                    None => ClientError::TimedOut,
                 };
                 let may_have_been_appended = false;
                 env.push(Effect::Deliver(Delivery::Failed {
@@ -398,8 +399,7 @@ impl Producer {
                 self.on_refused_send(error, env);
             }
         }
-        self.checked_sends = (self.blocked.len(), version);
-        self.accumulator.is_exhausted = is_full;
+        self.accumulator.is_exhausted = is_full && !self.blocked.is_empty();
     }
 
     /// Appends the records of a `send()` call to their partition's queue. In the simulator, one call can carry several
@@ -503,7 +503,13 @@ impl Producer {
         {
             transactions.on_connected(*transaction_version);
         }
-        self.client.handle(input, env)
+        let response = self.client.handle(input, env);
+        match self.client.take_refused_login() {
+            Some(route) if self.transactions.is_some() => self.on_refused_login(route, env),
+            Some(_) => self.abandon_producer_id(),
+            None => {}
+        }
+        response
     }
 
     /// Runs the sender loop until it can neither unblock a `send()` call nor advance `close()`.
@@ -517,8 +523,8 @@ impl Producer {
     /// Runs one iteration of the sender loop (`Sender.runOnce`), and computes the next wake-up time.
     fn run(&mut self, env: &mut Env<'_>) {
         if !self.has_sender {
-            self.admit(env);
-            self.wake_at = self.blocked.front().map_or(Time::NEVER, |blocked| self.gives_up_at(blocked));
+            self.continue_sends(env);
+            self.wake_at = self.gives_up_at();
             return;
         }
         if self.client.metadata.has_failed() {
@@ -535,10 +541,18 @@ impl Producer {
                 _ => self.on_produce_lost(call, timed_out, env),
             }
         }
-        self.admit(env);
-        self.expire(env);
+        self.continue_sends(env);
+        let was_waiting = self.awaits_prerequisite(env.now);
+        if !was_waiting {
+            self.expire(env);
+        }
         self.client.maybe_update_metadata(env);
-        let retry_at = match self.run_transactions(env) {
+        let mut may_send = self.run_transactions(env);
+        if was_waiting && !self.awaits_prerequisite(env.now) {
+            self.expire(env);
+            may_send = self.run_transactions(env);
+        }
+        let retry_at = match may_send {
             Ok(()) => {
                 self.accumulator.is_flushing |= self.is_in_close();
                 if self.accumulator.is_in_flush {
@@ -550,14 +564,29 @@ impl Producer {
         };
         let call_ends =
             self.transactions.as_ref().map_or(Time::NEVER, |transactions| transactions.deadline());
-        // Only the timeout of the oldest blocked `send()` call matters for the wake-up time, because it expires first.
-        let gives_up = self.blocked.front().map_or(Time::NEVER, |blocked| self.gives_up_at(blocked));
+        let mut of_batches = self.accumulator.next_event(env.now).min(self.in_flight_expires);
+        if of_batches <= env.now && self.awaits_prerequisite(env.now) {
+            of_batches = Time::NEVER;
+        }
         self.wake_at = retry_at
-            .min(gives_up)
+            .min(self.gives_up_at())
             .min(call_ends)
-            .min(self.accumulator.next_event(env.now))
-            .min(self.in_flight_expires)
+            .min(of_batches)
             .min(self.client.deadline_of_sender(env.now));
+    }
+
+    /// Continues the blocked `send()` calls, and without transactions also the calls behind them.
+    fn continue_sends(&mut self, env: &mut Env<'_>) {
+        self.admit(env);
+        if self.transactions.is_none() {
+            self.run_application(env);
+        }
+    }
+
+    /// Returns whether the sender is busy with InitProducerId or with a request to a coordinator. It does not look at
+    /// the batches meanwhile, so they can outlast `delivery.timeout.ms`.
+    fn awaits_prerequisite(&self, now: Time) -> bool {
+        self.waits_for_coordinator(now) || self.waits_for_producer_id()
     }
 }
 
@@ -569,18 +598,19 @@ impl Producer {
     fn on_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
         match command {
             NodeCommand::Produce { send, partition, records, timestamp } => {
-                self.enqueue_send(send, partition, records, timestamp, env);
+                self.enqueue(Call::Send(send, partition, records, timestamp), env);
             }
             NodeCommand::ProduceEach { first, topic, records, timestamps } => {
                 self.on_many_sends(first, topic, records, &timestamps, env);
             }
-            NodeCommand::Transaction(command) => self.on_transaction(command, env),
+            NodeCommand::Transaction(command) => self.enqueue(Call::Transaction(command), env),
             NodeCommand::CommitPrepared(identity) => {
                 self.resume_transaction(identity);
-                self.on_transaction(TransactionCommand::Commit, env);
+                self.enqueue(Call::Transaction(TransactionCommand::Commit), env);
             }
             NodeCommand::Flush => self.accumulator.is_in_flush = true,
-            NodeCommand::ShutDown => self.enqueue_close(),
+            NodeCommand::UseThreads => self.has_threads = true,
+            NodeCommand::ShutDown => self.enqueue(Call::Close, env),
             other => unreachable!("a producer received a command that it does not support: {other:?}"),
         }
     }

@@ -35,7 +35,8 @@ pub enum SendStage {
 
 impl Producer {
     /// Returns how far a call has come, or `None` if the producer does not have its records. A call that waits for
-    /// `buffer.memory` has come as far as the oldest batch, which must make room for it.
+    /// `buffer.memory` has come as far as the oldest batch, which must make room for it. A call that the
+    /// application's thread has not reached has come as far as the call that blocks that thread.
     pub fn progress_of(&self, send: SendId, now: Time) -> Option<SendProgress> {
         let has_it = |batch: &&ProducerBatch| batch.parts().any(|part| part.send == send);
         for request in &self.in_flight {
@@ -46,7 +47,8 @@ impl Producer {
                 });
             }
         }
-        let partition = match self.blocked.iter().find(|blocked| blocked.send == send) {
+        let blocked = self.blocked.iter().find(|blocked| blocked.send == send);
+        let partition = match blocked.or_else(|| self.blocked.front().filter(|_| self.is_queued(send))) {
             Some(blocked) if !blocked.waits_for_memory => {
                 return Some(SendProgress { partition: blocked.partition, stage: SendStage::Metadata });
             }

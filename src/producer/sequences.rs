@@ -75,6 +75,9 @@ enum ProducerId {
     Known(Identity),
     /// InitProducerId failed with this fatal error. The producer cannot send any more.
     Refused(ErrorCode),
+    /// A refused login has made the producer drop its InitProducerId request. It never sends another, so its batches
+    /// expire.
+    Abandoned,
 }
 
 /// The sequence state of one partition (`TxnPartitionEntry`).
@@ -247,7 +250,7 @@ impl Producer {
                 }
                 Err(Time::NEVER)
             }
-            ProducerId::Asked(_) => Err(Time::NEVER),
+            ProducerId::Asked(_) | ProducerId::Abandoned => Err(Time::NEVER),
             ProducerId::None(_) if sequences.is_transactional => Err(Time::NEVER),
             ProducerId::None(not_before) if not_before > env.now => Err(not_before),
             ProducerId::None(_) => self.request_producer_id(env),
@@ -324,6 +327,24 @@ impl Producer {
             sequences.id = ProducerId::Refused(error);
         }
         waiting.iter().for_each(|batch| self.deliver_failed(batch, ClientError::Kafka(error), env));
+    }
+
+    /// Returns whether an idempotent producer without transactions is requesting its producer id.
+    pub(super) fn waits_for_producer_id(&self) -> bool {
+        self.sequences.as_ref().is_some_and(|sequences| {
+            !sequences.is_transactional && matches!(sequences.id, ProducerId::None(_) | ProducerId::Asked(_))
+        })
+    }
+
+    /// Handles a refused login of a producer without transactions. Since KIP-360, InitProducerId has left the queue of
+    /// the `TransactionManager` while the sender connects, and the exception keeps it from being put back.
+    pub(super) fn abandon_producer_id(&mut self) {
+        if let Some(sequences) = &mut self.sequences
+            && sequences.rule.bumps_the_epoch()
+            && matches!(sequences.id, ProducerId::None(_))
+        {
+            sequences.id = ProducerId::Abandoned;
+        }
     }
 
     /// Returns the authorization error after which this producer can never send again, if there was one.

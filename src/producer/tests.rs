@@ -357,6 +357,36 @@ fn a_send_waits_for_metadata_until_max_block_ms() {
 }
 
 #[test]
+fn blocked_sends_time_out_one_after_the_other_unless_they_have_their_own_threads() {
+    for (has_threads, failures) in [(false, [1, 1, 1]), (true, [3, 0, 0])] {
+        let mut bench = producer("2.8", &[("max.block.ms", "500")]);
+        if has_threads {
+            bench.command(NodeCommand::UseThreads);
+        }
+        (1..=3).for_each(|number| send(&mut bench, number, 0));
+        assert!(bench.node.has_not_returned(SendId(3)));
+        for count in failures {
+            bench.advance(500);
+            assert_eq!(failed(&mut bench).len(), count);
+        }
+        assert!(!bench.node.is_blocked() && bench.node.held() == 0);
+    }
+}
+
+#[test]
+fn a_send_to_a_known_partition_waits_behind_a_blocked_one() {
+    let mut bench = connected("2.8", &[("max.block.ms", "500")]);
+    send(&mut bench, 1, 7);
+    send(&mut bench, 2, 0);
+    bench.advance(100);
+    bench.answer_metadata(&[1, 2], &[(Some(1), 0)]);
+    assert_eq!(bench.waiting(ApiKey::Produce), 0);
+    bench.advance(400);
+    assert_eq!(failed(&mut bench), [(1, ClientError::TimedOut, false)]);
+    assert_eq!(partitions(&bench.take(ApiKey::Produce)), [0]);
+}
+
+#[test]
 fn a_client_never_goes_back_to_its_bootstrap_list() {
     let mut bench = producer("2.8", &[]);
     send(&mut bench, 1, 0);

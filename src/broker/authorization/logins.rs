@@ -6,8 +6,8 @@
 //! 3. A session ends after `connections.max.reauth.ms`, or with its OAUTHBEARER token. The client can log in again on
 //!    the same connection, as the same user. Any other request on an expired session closes the connection.
 //!
-//! A simulated client sends no SASL requests. It logs in with the first request of each connection, and its session
-//! ends only by a step.
+//! A simulated client logs in with the first request of each connection, which is SaslAuthenticate in the releases that
+//! have it. Its session ends only by a step.
 
 use super::Security;
 use crate::broker::Broker;
@@ -158,9 +158,14 @@ impl Session {
 }
 
 impl Connection {
-    fn of_simulated_client(&mut self, user: &Arc<str>, judge: &Judge<'_>) -> Verdict {
+    fn of_simulated_client(&mut self, user: &Arc<str>, request: &Request, judge: &Judge<'_>) -> Verdict {
         match self.stage {
             Stage::Anything | Stage::Nothing => self.on_request_in_session(judge.now),
+            _ if matches!(request, Request::SaslAuthenticate(_)) => {
+                let verdict = self.on_token(Mechanism::Plain, &Claim::Verified(user.clone()), judge);
+                self.session.iter_mut().for_each(|session| session.ends_at = None);
+                verdict
+            }
             _ if judge.accounts.invalid.contains(user) => {
                 Verdict::Fail(None, Some(user.clone()), "its password is invalid")
             }
@@ -356,7 +361,7 @@ impl Broker {
         };
         let connection = logins.connections.entry(reply_to.connection).or_default();
         let verdict = match simulated {
-            Some(user) => connection.of_simulated_client(user, &judge),
+            Some(user) => connection.of_simulated_client(user, request, &judge),
             None => connection.of_real_client(request, version, &judge),
         };
         match verdict {

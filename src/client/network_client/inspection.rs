@@ -14,7 +14,7 @@ pub enum Link {
     BackOff,
     /// The broker has not accepted the connection yet.
     Connecting,
-    /// The broker has not answered ApiVersions yet.
+    /// The broker has not answered ApiVersions or the login yet.
     CheckingVersions,
     /// The client waits for the end of a throttle time.
     Throttled,
@@ -35,7 +35,9 @@ impl NetworkClient {
             ConnectionState::Disconnected { retry_at } if retry_at <= now => Link::Closed,
             ConnectionState::Disconnected { .. } | ConnectionState::Lost => Link::BackOff,
             ConnectionState::Connecting { .. } => Link::Connecting,
-            ConnectionState::CheckingApiVersions { .. } => Link::CheckingVersions,
+            ConnectionState::CheckingApiVersions { .. } | ConnectionState::LoggingIn { .. } => {
+                Link::CheckingVersions
+            }
             ConnectionState::Ready { .. } if self.is_throttled(index, now) => Link::Throttled,
             ConnectionState::Ready { .. } if connection.in_flight.is_empty() => Link::Idle,
             ConnectionState::Ready { .. } => Link::Busy,

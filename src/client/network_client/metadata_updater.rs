@@ -7,10 +7,14 @@
 
 use super::{MetadataCall, NetworkClient};
 use crate::client::connections::{Connection, ConnectionState, Route};
+use crate::error::ErrorCode;
 use crate::ids::NodeId;
 use crate::messages::ApiKey;
 use crate::node::{Channel, Env, Purpose};
 use crate::time::Time;
+
+/// The first version of Metadata that can forbid the creation of topics.
+const HAS_CREATION_FLAG: i16 = 4;
 
 impl NetworkClient {
     /// Sends a Metadata request if an update is due and a broker is available (`DefaultMetadataUpdater.maybeUpdate`).
@@ -31,6 +35,10 @@ impl NetworkClient {
         }
         let node = self.connections[index].route.node;
         let version = self.version(node, ApiKey::Metadata).expect("every release supports the Metadata API");
+        if self.metadata.needs_creation_flag && version < HAS_CREATION_FLAG && !self.metadata.has_pattern() {
+            self.fatal_error = Some(ErrorCode::UNSUPPORTED_VERSION);
+            return self.metadata.failed(env);
+        }
         let request = self.metadata.request();
         let call = self.send(node, version, request.into(), true, env);
         self.metadata_call = Some(MetadataCall { call, node, version });

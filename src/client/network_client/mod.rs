@@ -13,6 +13,7 @@
 //! 6. A client that cannot get metadata from any known broker rebootstraps, by default from 4.0 on (`bootstrap`).
 //! 7. A client closes idle connections (`idle`).
 //! 8. A client that is above a quota sends nothing during the throttle time (`throttle`).
+//! 9. A client that has a user logs in on each connection before it uses it (`login`).
 //!
 //! Left out:
 //! - From 2.4.1 on, Kafka starts the metadata back-off after a failed connection. This client starts the metadata
@@ -24,6 +25,7 @@
 mod bootstrap;
 mod idle;
 mod inspection;
+mod login;
 mod metadata_updater;
 mod throttle;
 
@@ -34,6 +36,7 @@ use super::metadata::Metadata;
 use crate::common::Component;
 use crate::config::{BrokerConfig, ConsumerConfig, ProducerConfig};
 use crate::era::{Era, Release};
+use crate::error::ErrorCode;
 use crate::ids::{CallId, NodeId, TopicPartition};
 use crate::messages::{ApiKey, Request, Response};
 use crate::node::{Channel, ChannelEvent, Disconnected, Effect, Env, Input};
@@ -43,6 +46,7 @@ use crate::time::{Micros, Time};
 use bootstrap::Bootstrap;
 pub use inspection::Link;
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 /// The network settings that producers and consumers have in common.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -151,7 +155,7 @@ enum Loss {
     TimedOut,
     /// The client has closed the connection after `connections.max.idle.ms`.
     Idle,
-    /// The client has closed the connection in order to rebootstrap, or to stop.
+    /// The client has closed the connection after a refused login, in order to rebootstrap, or to stop.
     OnPurpose,
 }
 
@@ -179,6 +183,12 @@ pub struct NetworkClient {
     /// The requests that failed because their connection closed, and that [`Self::next_lost`] has not returned yet. The
     /// flag is true if the client closed the connection because of a timeout.
     lost: VecDeque<(CallId, bool)>,
+    /// The user as which the client logs in.
+    user: Option<Arc<str>>,
+    /// The error that no call of the application has thrown yet (`Metadata.fatalException`).
+    fatal_error: Option<ErrorCode>,
+    /// The connection whose login was refused last, until [`Self::take_refused_login`] returns it.
+    refused_login: Option<Route>,
 }
 
 impl NetworkClient {
@@ -202,6 +212,9 @@ impl NetworkClient {
             part: 0,
             calls: 0,
             lost: VecDeque::new(),
+            user: None,
+            fatal_error: None,
+            refused_login: None,
         }
     }
 
@@ -280,7 +293,7 @@ impl NetworkClient {
     pub fn silent(&self) -> impl Iterator<Item = NodeId> {
         self.connections
             .iter()
-            .filter(|connection| connection.checks_versions())
+            .filter(|connection| connection.checks_versions() && connection.in_flight.is_empty())
             .map(|connection| connection.route.node)
     }
 
@@ -505,18 +518,13 @@ impl NetworkClient {
             (
                 ChannelEvent::Connected { peer, .. },
                 ConnectionState::Connecting { .. } | ConnectionState::CheckingApiVersions { .. },
-            ) => {
-                let connection = &mut self.connections[index];
-                connection.transition_to(ConnectionState::Ready { peer });
-                connection.failures = 0;
-                connection.setup_failures = 0;
-                self.mark_active(index, env.now);
-            }
+            ) => self.on_connected(index, peer, env),
             (ChannelEvent::Failed, ConnectionState::Connecting { .. })
             | (
                 ChannelEvent::Disconnected,
                 ConnectionState::Connecting { .. }
                 | ConnectionState::CheckingApiVersions { .. }
+                | ConnectionState::LoggingIn { .. }
                 | ConnectionState::Ready { .. },
             ) => {
                 self.on_disconnect(index, Loss::ByPeer, env);
@@ -544,6 +552,10 @@ impl NetworkClient {
         }
         let held_up_metadata =
             connection.checks_versions() && self.metadata_call.is_none() && self.metadata.due_at() <= env.now;
+        if connection.checks_versions() {
+            // The caller knows nothing of the request for the login.
+            connection.in_flight.clear();
+        }
         connection.transition_to(ConnectionState::Lost);
         if self.era.rules.lost_requests.are_reversed() {
             connection.in_flight.make_contiguous().reverse();
@@ -589,6 +601,9 @@ impl NetworkClient {
         if !connection.is_open() {
             return;
         }
+        if connection.checks_versions() {
+            connection.in_flight.clear();
+        }
         let lost = connection.in_flight.drain(..).map(|request| (request.call, false));
         assert!(
             from.channel != Channel::Data,
@@ -624,6 +639,10 @@ impl NetworkClient {
             return None;
         };
         self.connections[index].in_flight.pop_front();
+        if let ConnectionState::LoggingIn { peer } = &self.connections[index].state {
+            self.on_login_response(index, peer.clone(), &response, env);
+            return None;
+        }
         self.mark_active(index, env.now);
         if response.throttle_time() > Micros::ZERO {
             self.on_throttled(index, &response, env);

@@ -20,7 +20,7 @@ pub(in crate::consumer) struct Exception {
 impl Application {
     /// Returns whether the application polls again after `poll` itself has thrown.
     pub(in crate::consumer) fn survives_exceptions(&self) -> bool {
-        self.behaviour.after_exception != AfterException::Close
+        self.behaviour.after_exception.polls_again()
     }
 
     /// Returns a time before which every polled record was either processed or dropped after an exception. Returns
@@ -85,7 +85,7 @@ impl Application {
                 self.retried_from.extend(&seeks);
             }
             // The exception also bypasses the commit at the end of the loop body.
-            AfterException::Close | AfterException::PollAgain => {
+            AfterException::Close | AfterException::Restart | AfterException::PollAgain => {
                 self.work.drop_waiting();
                 self.owes_commit = false;
             }

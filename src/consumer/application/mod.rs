@@ -15,6 +15,9 @@
 //! of two ways. It either commits only up to the first unprocessed record, or it also commits unprocessed records, as
 //! `enable.auto.commit` does.
 //!
+//! An application that sends records can block in `send()`. Its processing stands still until that call returns, and
+//! without worker threads it does not poll either.
+//!
 //! The module `exceptions` handles records whose processing throws.
 
 mod exceptions;
@@ -87,6 +90,10 @@ pub struct Application {
     polled_at: Time,
     /// The offset to which the application last sought in each partition, to retry a record.
     retried_from: BTreeMap<TopicPartition, Offset>,
+    /// Since when the application has been inside `send()`, if it is.
+    in_send_since: Option<Time>,
+    /// Whether the application has processed records whose `send()` calls it has not waited for.
+    has_new_sends: bool,
 }
 
 impl Application {
@@ -107,6 +114,8 @@ impl Application {
             exceptions: SortedMap::new(),
             polled_at: now,
             retried_from: BTreeMap::new(),
+            in_send_since: None,
+            has_new_sends: false,
         };
         application.poll(now);
         application
@@ -134,6 +143,26 @@ impl Application {
     /// Returns whether the application has processed its records, and waits for its driver to flush a producer.
     pub fn awaits_flush(&self) -> bool {
         self.behaviour.flushes_before_commit && self.owes_commit && self.doing == Doing::Nothing
+    }
+
+    /// Returns since when the application has been inside `send()`, if it is.
+    pub fn in_send_since(&self) -> Option<Time> {
+        self.in_send_since
+    }
+
+    /// Returns whether `send()` holds the thread that calls `poll`.
+    pub fn is_held_by_send(&self) -> bool {
+        self.in_send_since.is_some() && self.processing.threads == 0
+    }
+
+    /// Makes the application enter `send()` or return from it.
+    pub(super) fn set_in_send(&mut self, is_in_send: bool, now: Time) {
+        if is_in_send {
+            self.in_send_since.get_or_insert(now);
+        } else if let Some(since) = self.in_send_since.take() {
+            self.work.delay(now.since(since));
+            self.change(self.processing, now);
+        }
     }
 
     /// Calls `poll`, unless the application has stopped polling.
@@ -226,14 +255,20 @@ impl Application {
     }
 
     fn begin(&mut self, now: Time) {
-        self.work.begin(now, self.processing.per_record, self.processing.threads.max(1) as usize);
+        // The time inside `send()` is added when that call returns.
+        self.work.begin(
+            self.in_send_since.unwrap_or(now),
+            self.processing.per_record,
+            self.processing.threads.max(1) as usize,
+        );
     }
 
     /// Returns the records that the application has finished processing since this method was last called.
     #[inline]
     pub fn done(&mut self, now: Time) -> Vec<RecordRange> {
         let threads = self.processing.threads.max(1) as usize;
-        let done = self.work.done(now, self.processing.per_record, threads);
+        let done = self.work.done(self.in_send_since.unwrap_or(now), self.processing.per_record, threads);
+        self.has_new_sends |= !done.is_empty();
         self.owes_commit |= !done.is_empty() && self.commits_when_done();
         if self.behaviour.commits_last_record {
             done.iter().for_each(|records| self.advance_commit(records.partition, records.to));
@@ -263,7 +298,7 @@ impl Application {
     /// Returns the time at which the application finishes processing its next record.
     #[inline]
     pub fn next_done_at(&self) -> Time {
-        self.work.next_done_at()
+        if self.in_send_since.is_some() { Time::NEVER } else { self.work.next_done_at() }
     }
 
     fn commits_when_done(&self) -> bool {
@@ -280,6 +315,13 @@ impl Application {
     /// Decides whether the application commits offsets or calls `poll` again. Called when it has processed its records,
     /// or when `poll` has returned none. Returns its commit mode if it commits now, and `None` otherwise.
     pub fn on_work_done(&mut self, now: Time) -> Option<Commits> {
+        if std::mem::take(&mut self.has_new_sends)
+            && self.behaviour.waits_for_sends
+            && self.processing.threads == 0
+        {
+            (self.in_send_since, self.doing) = (Some(now), Doing::Works { until: now });
+            return None;
+        }
         if self.behaviour.flushes_before_commit && self.owes_commit && !std::mem::take(&mut self.has_flushed)
         {
             (self.has_stopped_polling, self.doing) = (true, Doing::Nothing);

@@ -114,6 +114,9 @@ impl Caller {
                 Delivery::LogTruncated { partition, position, .. } => {
                     self.without_position.insert(partition, Thrown::Truncated { partition, position });
                 }
+                Delivery::Rebalanced(RebalanceEvent::Refused(
+                    cause @ (ErrorCode::CORRUPT_MESSAGE | ErrorCode::UNSUPPORTED_COMPRESSION_TYPE),
+                )) => self.exception = Some(Thrown::Client(ClientError::Because(cause))),
                 Delivery::Rebalanced(RebalanceEvent::Refused(error)) => {
                     self.exception = Some(Thrown::Client(ClientError::Kafka(error)));
                 }
@@ -186,9 +189,7 @@ impl Consumer {
             it.state == FetchState::Stopped && (!it.is_paused || has_no_offset)
         };
         let stopped = self.subscriptions.partitions.iter().find(fails)?;
-        // The only other reason is a batch that the consumer cannot read.
-        let unreadable = Thrown::Client(ClientError::Kafka(ErrorCode::CORRUPT_MESSAGE));
-        Some(caller.without_position.get(&stopped.partition).cloned().unwrap_or(unreadable))
+        caller.without_position.get(&stopped.partition).cloned()
     }
 
     /// Runs the background threads and the current call until they wait, and computes the next wake-up time.
@@ -285,9 +286,15 @@ impl Consumer {
         let mut again = Time::NEVER;
         if self.member.is_none() {
             again = self.send_validations(env).min(self.send_list_offsets(env));
+            let mut returned = 0;
             if !self.lacks_positions() && self.exception_of_positions().is_none() {
-                self.return_records(env);
-                again = again.min(self.send_fetches(env));
+                (returned, _) = self.return_records(env);
+                if self.stuck_at_unreadable_batch().is_none() {
+                    again = again.min(self.send_fetches(env));
+                }
+            }
+            if returned == 0 {
+                self.throw_from_poll(env);
             }
             self.caller_mut().read_deliveries(env.effects);
             self.wake_at = self.client.deadline(env.now);

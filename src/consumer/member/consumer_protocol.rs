@@ -8,15 +8,14 @@
 //! can without auto-commit; and sending a `commitSync` that has timed out before its first attempt.
 
 use super::{BeforeJoin, Commit, RequestPurpose};
+use crate::client::Route;
 use crate::consumer::Consumer;
-use crate::consumer::application::{Doing, POLL_TIMEOUT};
 use crate::consumer::membership::{MemberState, RebalanceEvent};
-use crate::era::Release;
 use crate::error::ErrorCode;
 use crate::messages::consumer_group_heartbeat::{ConsumerGroupHeartbeatResponse, JOIN};
 use crate::messages::offset_fetch::FetchingMember;
 use crate::messages::{ApiKey, Request};
-use crate::node::Env;
+use crate::node::{Channel, Env};
 use crate::note::{ClientNote, Note};
 use crate::safety::ClientCheck;
 use crate::time::{Micros, Time};
@@ -130,6 +129,19 @@ impl Consumer {
                 member.attempts.heartbeats = 0;
                 member.membership.on_accepted_heartbeat(answer, env.now);
             }
+        }
+    }
+
+    /// Handles a refused login. It is fatal for the member if a heartbeat was waiting for that connection.
+    #[cold]
+    pub(in crate::consumer) fn on_refused_login(&mut self, route: Route, env: &mut Env<'_>) {
+        let outbox = &mut self.member_mut().outbox;
+        let of_heartbeat = RequestPurpose::Membership(ApiKey::ConsumerGroupHeartbeat);
+        if route.channel == Channel::Coordinator
+            && let Some(index) = outbox.iter().position(|(_, about)| *about == of_heartbeat)
+        {
+            outbox.remove(index);
+            self.on_heartbeat_error(ErrorCode::SASL_AUTHENTICATION_FAILED, env);
         }
     }
 

@@ -14,7 +14,7 @@ mod consumer_protocol;
 mod coordinator_client;
 
 use super::Consumer;
-use super::application::{Application, ApplicationBehaviour, Doing, Processing};
+use super::application::{AfterException, Application, ApplicationBehaviour, Doing, Processing};
 use super::back_off::Attempts;
 use super::commits::AutoCommit;
 use super::membership::{MemberSettings, Membership, RebalanceEvent};
@@ -62,10 +62,8 @@ pub struct Member {
     pub(super) commit_until: Time,
     /// The deadline of the commit that precedes a rejoin.
     pub(super) before_join_until: Time,
-    /// The time of the next exception, if every `poll` throws because an asynchronous commit was fenced.
-    pub(super) throws_again_at: Time,
-    /// The authorization error that the next `poll` throws.
-    pub(super) denial: Option<ErrorCode>,
+    /// Whether the application closes the consumer as soon as its `send()` call returns.
+    closes_after_send: bool,
     /// When `onPartitionsRevoked` returns, while the application's thread is inside it.
     listener_returns_at: Option<Time>,
     outbox: VecDeque<(Request, RequestPurpose)>,
@@ -160,6 +158,8 @@ pub struct Held {
     /// Whether the Fetch response that contained these batches also had later batches of the same partition. The
     /// consumer buffers those in a separate entry.
     pub(super) has_more: bool,
+    /// Why the consumer cannot read the batch at `from`, if it cannot. `batches` is then empty.
+    pub(super) unreadable: Option<ErrorCode>,
     pub(super) broker: BrokerId,
     pub(super) high_watermark: Offset,
 }
@@ -224,8 +224,7 @@ impl Member {
             commit_again_at: None,
             commit_until: Time::NEVER,
             before_join_until: Time::NEVER,
-            throws_again_at: Time::ZERO,
-            denial: None,
+            closes_after_send: false,
             listener_returns_at: None,
             outbox: VecDeque::new(),
             calls: Vec::new(),
@@ -346,6 +345,9 @@ impl Consumer {
     }
 
     pub(super) fn on_member_command(&mut self, command: MemberCommand, env: &mut Env<'_>) {
+        if matches!(command, MemberCommand::Subscribe(_) | MemberCommand::SubscribeToPattern(_)) {
+            self.revive_application();
+        }
         match command {
             MemberCommand::Process(processing) => {
                 let behaviour = ApplicationBehaviour { processing, ..(*self.behaviour).clone() };
@@ -375,7 +377,17 @@ impl Consumer {
             // The commands below need group state, so ignore them if the consumer has none yet.
             _ if self.member.is_none() => {}
             MemberCommand::Pause(partitions, is_paused) => self.subscriptions.pause(&partitions, is_paused),
+            MemberCommand::InSend(is_in_send) => {
+                let member = self.member_mut();
+                member.application.set_in_send(is_in_send, env.now);
+                if !is_in_send && std::mem::take(&mut member.closes_after_send) && !member.is_closed {
+                    self.close(env);
+                }
+            }
             _ if self.member_mut().is_closed => {}
+            MemberCommand::Close if self.member_mut().application.is_held_by_send() => {
+                self.member_mut().closes_after_send = true;
+            }
             MemberCommand::Poll(polls) => self.member_mut().application.set_polling(polls, env.now),
             MemberCommand::Close => self.close(env),
             MemberCommand::Unsubscribe => self.unsubscribe(env),
@@ -396,6 +408,7 @@ impl Consumer {
         let now = env.now;
         match &mut self.member {
             Some(member) if !member.is_closed => {
+                member.closes_after_send = false;
                 member.membership.subscribe(topics);
                 member.membership.set_pattern(None);
                 member.subscribed_at = now;
@@ -453,6 +466,9 @@ impl Consumer {
         member.listener_returns_at = None;
         member.application.doing = Doing::Nothing;
         member.is_closed = true;
+        if self.exceptions.has_ended {
+            self.client.metadata.want_only(std::iter::empty());
+        }
         if member.membership.is_alone() {
             self.held.clear();
             self.subscriptions.partitions.clear();
@@ -493,6 +509,7 @@ impl Consumer {
                     true => member.membership.wait(env.now),
                     false => member.application.doing = Doing::Nothing,
                 }
+                self.exceptions.has_ended |= self.behaviour.after_exception == AfterException::Restart;
             }
             if let Some(caller) = &mut self.caller {
                 caller.listener.on_event(&event);

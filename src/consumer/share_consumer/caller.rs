@@ -3,6 +3,7 @@
 use super::{Context, Phase, Renewal, ShareConsumer, ShareRecord};
 use crate::command::ClientError;
 use crate::common::calls::{CallNumber, ConsumerCall, PolledRecord, Results, Returned, Thrown};
+use crate::error::ErrorCode;
 use crate::time::Time;
 
 /// The state of the calls of a test's own code.
@@ -16,6 +17,8 @@ pub(super) struct Caller {
     async_commits: Vec<CallNumber>,
     close: Option<CallNumber>,
     has_called: bool,
+    /// The error that the current `poll` throws.
+    pub thrown: Option<ErrorCode>,
 }
 
 impl Caller {
@@ -79,7 +82,7 @@ impl ShareConsumer {
     /// Continues the current call of `poll`, if there is one. Returns the time at which it times out.
     pub(super) fn continue_poll(&mut self, context: &mut Context<'_, '_>) -> Time {
         let Some((number, until)) = self.caller.poll else { return Time::NEVER };
-        let result = match (self.poll(context), self.failure()) {
+        let result = match (self.poll(context), self.caller.thrown.take().or(self.failure())) {
             (Err(_), _) => Err(Thrown::IllegalState("a record of the last `poll` was not acknowledged")),
             (Ok(records), _) if !records.is_empty() => Ok(records.into_iter().filter_map(polled).collect()),
             (_, Some(error)) => Err(Thrown::Client(ClientError::Kafka(error))),

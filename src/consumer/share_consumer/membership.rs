@@ -11,7 +11,6 @@ use crate::messages::find_coordinator::FindCoordinatorRequest;
 use crate::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use crate::messages::{Request, Response};
 use crate::node::{Channel, Env, random_member_id};
-use crate::note::{ClientNote, Note};
 use crate::time::Time;
 use std::sync::Arc;
 
@@ -32,7 +31,10 @@ pub(super) struct Membership {
     failures: u32,
     /// When the member leaves, because its application has not polled for `max.poll.interval.ms`.
     poll_deadline: Time,
+    /// The error after which the member never joins again.
     pub failure: Option<ErrorCode>,
+    /// The error that the next `poll` throws.
+    pub unthrown: Option<ErrorCode>,
 }
 
 impl Membership {
@@ -50,6 +52,7 @@ impl Membership {
             failures: 0,
             poll_deadline: Time::NEVER,
             failure: None,
+            unthrown: None,
         }
     }
 
@@ -133,9 +136,15 @@ impl Membership {
         (self.failures, self.is_subscription_known) = (self.failures + 1, false);
     }
 
-    pub fn fail(&mut self, error: ErrorCode, env: &mut Env<'_>) {
-        env.note(|| Note::Client(ClientNote::ShareConsumerFailed { error }));
-        (self.failure, self.next_at) = (Some(error), env.now);
+    fn fail(&mut self, error: ErrorCode, env: &Env<'_>) {
+        (self.failure, self.unthrown, self.next_at) = (Some(error), Some(error), env.now);
+    }
+
+    /// Handles a refused login. It is fatal for the member if a heartbeat was waiting for that connection.
+    pub fn on_refused_login(&mut self, route: Route, env: &Env<'_>) {
+        if route.channel == Channel::Coordinator && self.coordinator == Some(route.node) {
+            self.fail(ErrorCode::SASL_AUTHENTICATION_FAILED, env);
+        }
     }
 
     pub fn on_lost(&mut self, call: CallId, context: &mut Context<'_, '_>) {
@@ -157,7 +166,10 @@ impl Membership {
         match response {
             Response::FindCoordinator(found) => match found.coordinator {
                 Ok((_, node)) => self.coordinator = Some(node),
-                Err(_) => self.retry(true, context),
+                Err(error) => {
+                    self.unthrown = self.unthrown.or(error.is_denial().then_some(error));
+                    self.retry(true, context);
+                }
             },
             Response::ShareGroupHeartbeat(response) if response.0.epoch == LEAVE || self.epoch == LEAVE => {}
             Response::ShareGroupHeartbeat(response) => self.on_heartbeat(response.0, context),
@@ -181,8 +193,10 @@ impl Membership {
             Some(ErrorCode::NOT_COORDINATOR | ErrorCode::COORDINATOR_NOT_AVAILABLE) => {
                 self.retry(true, context)
             }
-            Some(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS | ErrorCode::TOPIC_AUTHORIZATION_FAILED) => {
-                self.retry(false, context)
+            Some(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS) => self.retry(false, context),
+            Some(error @ ErrorCode::TOPIC_AUTHORIZATION_FAILED) => {
+                self.unthrown = Some(error);
+                self.retry(false, context);
             }
             Some(ErrorCode::FENCED_MEMBER_EPOCH | ErrorCode::UNKNOWN_MEMBER_ID) => {
                 (self.epoch, self.assigned) = (JOIN, Vec::new())

@@ -6,20 +6,22 @@
 //! 3. With `share.acknowledgement.mode=implicit`, the next `poll` or `commitSync` accepts the records of the last poll.
 //!    With `explicit`, the application must acknowledge each of them first.
 //! 4. An acknowledgement goes to the broker that delivered the record, with the next fetch or by itself.
+//! 5. `poll` throws for a refused login, a denial and a corrupt batch, whose records it rejects (`exceptions`).
 //!
 //! A test's own code can take the place of the application (`caller`).
 //!
-//! Left out: records that cannot be deserialized, corrupt batches, and the callback for the acknowledgements in a
-//! fetch.
+//! Left out: records that cannot be deserialized, and the callback for the acknowledgements in a fetch.
 
 mod application;
 mod caller;
+mod exceptions;
 mod membership;
 mod sessions;
 
 use crate::client::NetworkClient;
 use crate::collections::SortedMap;
 use crate::command::{MemberCommand, NodeCommand};
+use crate::common::AfterException;
 use crate::common::share::{AcknowledgeType, ShareCommand, TopicIdPartition};
 use crate::config::ConsumerConfig;
 use crate::error::ErrorCode;
@@ -38,6 +40,7 @@ use std::sync::Arc;
 pub(super) struct Context<'a, 'e> {
     pub client: &'a mut NetworkClient,
     pub config: &'a ConsumerConfig,
+    pub after_exception: AfterException,
     pub env: &'a mut Env<'e>,
 }
 
@@ -56,6 +59,8 @@ pub struct ShareRecord {
     source: (NodeId, TopicIdPartition),
     /// Whether this is the last acquired record of its batch. `poll` does not stop within a batch.
     ends_batch: bool,
+    /// Whether the record's batch fails its CRC check.
+    is_corrupt: bool,
     acknowledgement: Option<AcknowledgeType>,
     renewal: Renewal,
 }
@@ -99,6 +104,10 @@ pub struct ShareConsumer {
     returned: SortedMap<(TopicPartition, i64), ShareRecord>,
     /// The error of a fetch, which `poll` throws once it has no records to return.
     fetch_error: Option<ErrorCode>,
+    /// The error whose exception has ended the application.
+    ended_by: Option<ErrorCode>,
+    /// The earliest time at which the simulated application gets another exception for a lasting error.
+    throws_again_at: Time,
     application: Option<Application>,
     caller: Caller,
     /// The records that `poll` has returned in the latest step in which it returned any, with the time of that step.
@@ -121,6 +130,8 @@ impl ShareConsumer {
             buffer: VecDeque::new(),
             returned: SortedMap::new(),
             fetch_error: None,
+            ended_by: None,
+            throws_again_at: Time::ZERO,
             application: None,
             caller: Caller::default(),
             delivered: (Time::ZERO, Vec::new()),
@@ -151,9 +162,13 @@ impl ShareConsumer {
         matches!(self.phase, Phase::Closing | Phase::Closed)
     }
 
-    /// Returns the error of a heartbeat or a fetch for which `poll` has thrown an exception.
+    pub(super) fn has_finished_closing(&self) -> bool {
+        self.phase == Phase::Closed
+    }
+
+    /// Returns the error that has ended the application, or after which the member never joins again.
     pub fn failure(&self) -> Option<ErrorCode> {
-        self.membership.failure
+        self.ended_by.or(self.membership.failure)
     }
 
     /// Returns the result of the last `commitSync`, or `None` while that call has not returned.
@@ -202,6 +217,9 @@ impl ShareConsumer {
                 Err(error) => self.fetch_error = Some(error),
             }
         }
+        if let Some(route) = context.client.take_refused_login() {
+            self.membership.on_refused_login(route, context.env);
+        }
         self.run(context);
     }
 
@@ -219,9 +237,6 @@ impl ShareConsumer {
             wake_at = self.sessions.expire(context);
             self.apply_renewals();
             wake_at = wake_at.min(self.run_application(context)).min(self.continue_poll(context));
-        }
-        if self.phase == Phase::Running && self.failure().is_some() && !self.caller.exists() {
-            self.close(context);
         }
         if matches!(self.phase, Phase::Running | Phase::Closing) {
             let is_closing = self.phase == Phase::Closing;
@@ -254,6 +269,7 @@ impl ShareConsumer {
     /// Replaces the consumer with a new one that has the same subscription and application.
     fn restart(&mut self, context: &mut Context<'_, '_>) {
         self.end(Phase::Running, context);
+        context.client.take_fatal_error();
         let (topics, application, deaths) = (self.topics().to_vec(), self.application.take(), self.deaths);
         *self = ShareConsumer { application, deaths, ..ShareConsumer::new(context.config, context.env) };
         self.membership.subscribe(topics, context.env.now);
@@ -329,16 +345,18 @@ impl ShareConsumer {
         }
         let most = context.config.group.max_poll_records as usize;
         while !renews && (records.len() < most || records.last().is_some_and(|it| !it.ends_batch)) {
-            let Some(record) = self.buffer.pop_front() else { break };
+            let Some(record) = self.buffer.pop_front_if(|next| !next.is_corrupt) else { break };
             records.extend(record.acknowledgement.is_none().then(|| record.clone()));
             self.returned.insert((record.partition, record.offset), record);
         }
         if records.is_empty() && !renews {
-            // Only gaps have been acquired, if anything.
+            let error = self.take_error(context);
+            // Only gaps and rejected records have been acquired, if anything.
             self.pass_acknowledgements(false);
-            match self.fetch_error.take() {
-                Some(error) => self.membership.fail(error, context.env),
+            match error {
                 None => self.sessions.wants_records = true,
+                Some(error) if self.throw(error, context) => return self.poll(context),
+                Some(_) => {}
             }
         }
         let interval = context.config.group.max_poll_interval;

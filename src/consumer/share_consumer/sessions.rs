@@ -80,16 +80,21 @@ fn batches_of(offsets: &SortedMap<i64, AcknowledgeType>) -> Vec<AcknowledgementB
     batches
 }
 
-/// Returns the acquired offsets of a partition. Those without a record are already acknowledged as gaps.
+/// Returns the acquired offsets of a partition. Those without a record are already acknowledged as gaps, and those
+/// of a corrupt batch as rejected.
 fn records_of(
     fetched: &SharedRecords,
     partition: TopicPartition,
     source: (NodeId, TopicIdPartition),
 ) -> Vec<ShareRecord> {
-    let mut found = SortedMap::new();
+    let (mut found, mut corrupt) = (SortedMap::new(), Vec::new());
     for (index, batch) in
         fetched.batches.iter().enumerate().filter(|(_, it)| it.header.attributes & CONTROL == 0)
     {
+        if !batch.is_valid() {
+            corrupt.push(batch.header.base_offset.0..batch.header.next_offset().0);
+            continue;
+        }
         found.extend(batch.records().map_while(Result::ok).map(|record| (record.offset.0, (record, index))));
     }
     let offsets = fetched.acquired.iter().flat_map(|it| it.offsets.clone().map(|offset| (offset, it.count)));
@@ -100,7 +105,9 @@ fn records_of(
         if let Some(previous) = records.last_mut().filter(|_| batch.is_some() && batch == last_batch) {
             previous.ends_batch = false;
         }
-        let acknowledgement = batch.is_none().then_some(AcknowledgeType::Gap);
+        let is_corrupt = corrupt.iter().any(|offsets| offsets.contains(&offset));
+        let without_record = if is_corrupt { AcknowledgeType::Reject } else { AcknowledgeType::Gap };
+        let acknowledgement = batch.is_none().then_some(without_record);
         records.push(ShareRecord {
             partition,
             offset,
@@ -108,6 +115,7 @@ fn records_of(
             record,
             source,
             ends_batch: true,
+            is_corrupt,
             acknowledgement,
             renewal: Renewal::None,
         });

@@ -9,15 +9,13 @@
 
 use super::requests::{RequestBody, TxnRequest};
 use super::{Producer, State, Transactions};
-use crate::command::{ClientError, Delivery, ProducerRecord, SendId, TransactionCall, TransactionCommand};
+use crate::command::{ClientError, Delivery, TransactionCall, TransactionCommand};
 use crate::error::ErrorCode;
-use crate::ids::TopicPartition;
 use crate::messages::ApiKey;
 use crate::node::{Effect, Env};
 use crate::producer::closing::Ending;
 use crate::safety::ClientCheck;
-use crate::time::{Time, Timestamp};
-use std::collections::VecDeque;
+use crate::time::Time;
 
 /// The result of a transactional operation.
 pub(super) type Outcome = Result<(), ClientError>;
@@ -26,18 +24,9 @@ pub(super) type Outcome = Result<(), ClientError>;
 /// starts. The id is unique within the producer.
 pub(super) type Operation = u32;
 
-/// A call to the producer that is queued until the application's previous call has returned.
-#[derive(Clone, Debug)]
-enum Action {
-    Send(SendId, TopicPartition, Vec<ProducerRecord>, Option<Timestamp>),
-    Call(TransactionCommand),
-    Close,
-}
-
-/// The state of the application thread of a transactional producer: its current call and its queued calls.
+/// The transactional calls of an application that have not completed.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Calls {
-    next: VecDeque<Action>,
     /// The transactional call in which the application is blocked, if any.
     blocked_call: Option<BlockedCall>,
     /// The last init, commit or abort operation, kept until its result has been returned to the application
@@ -212,46 +201,6 @@ fn deliver_result(call: TransactionCall, result: Outcome, env: &mut Env<'_>) {
 }
 
 impl Producer {
-    /// Handles `send()`. A transactional producer queues it until the application's previous call has returned.
-    pub(in crate::producer) fn enqueue_send(
-        &mut self,
-        send: SendId,
-        partition: TopicPartition,
-        records: Vec<ProducerRecord>,
-        timestamp: Option<Timestamp>,
-        env: &mut Env<'_>,
-    ) {
-        match &mut self.transactions {
-            Some(transactions) => {
-                transactions.calls.next.push_back(Action::Send(send, partition, records, timestamp))
-            }
-            None => self.on_send(send, partition, records, timestamp, env),
-        }
-    }
-
-    /// Queues a call such as `commitTransaction()` until the application's previous call has returned. If the producer
-    /// is not transactional, the new call fails instead.
-    pub(in crate::producer) fn on_transaction(&mut self, command: TransactionCommand, env: &mut Env<'_>) {
-        match &mut self.transactions {
-            Some(transactions) => transactions.calls.next.push_back(Action::Call(command)),
-            None => {
-                let error = match self.knows_transactions {
-                    true => ClientError::IllegalState,
-                    false => ClientError::Kafka(ErrorCode::UNSUPPORTED_VERSION),
-                };
-                deliver_result(command.call(), Err(error), env);
-            }
-        }
-    }
-
-    /// Handles `close()`. A transactional producer queues it until the application's previous call has returned.
-    pub(in crate::producer) fn enqueue_close(&mut self) {
-        match &mut self.transactions {
-            Some(transactions) => transactions.calls.next.push_back(Action::Close),
-            None => self.close(),
-        }
-    }
-
     /// Called when a closing producer has no batches left. Aborts the producer's open transaction, or waits for the
     /// transaction to end.
     pub(in crate::producer) fn end_before_closing(&mut self, env: &mut Env<'_>) -> Ending {
@@ -269,34 +218,23 @@ impl Producer {
         }
     }
 
-    /// Whether the application has a queued producer call and is not blocked in an earlier one.
-    pub(super) fn application_can_run(&self) -> bool {
-        let Some(transactions) = self.transactions.as_ref().filter(|_| !self.hangs) else { return false };
-        let calls = &transactions.calls;
-        calls.blocked_call.is_none()
-            && match calls.next.front() {
-                Some(Action::Send(..)) => true,
-                Some(Action::Call(_) | Action::Close) => self.blocked.is_empty(),
-                None => false,
-            }
+    /// Returns whether the application is blocked in a call such as `commitTransaction()`.
+    pub(in crate::producer) fn is_in_transactional_call(&self) -> bool {
+        self.transactions.as_ref().is_some_and(|transactions| transactions.calls.blocked_call.is_some())
     }
 
-    /// Runs the application's queued producer calls until one of them blocks.
-    pub(super) fn run_application(&mut self, env: &mut Env<'_>) {
-        while self.application_can_run() {
-            match self.transactions_mut().calls.next.pop_front() {
-                Some(Action::Send(send, partition, records, timestamp)) => {
-                    self.on_send(send, partition, records, timestamp, env);
-                    self.admit(env);
-                }
-                Some(Action::Call(command)) if self.is_closing => {
-                    deliver_result(command.call(), Err(ClientError::IllegalState), env);
-                }
-                Some(Action::Call(command)) => self.call(command, env),
-                Some(Action::Close) => self.close(),
-                None => {}
-            }
-        }
+    /// Makes a call such as `commitTransaction()`. It fails if the producer is not transactional or is closed.
+    pub(in crate::producer) fn make_transactional_call(
+        &mut self,
+        command: TransactionCommand,
+        env: &mut Env<'_>,
+    ) {
+        let error = match &self.transactions {
+            Some(_) if !self.is_closing => return self.call(command, env),
+            None if !self.knows_transactions => ClientError::Kafka(ErrorCode::UNSUPPORTED_VERSION),
+            _ => ClientError::IllegalState,
+        };
+        deliver_result(command.call(), Err(error), env);
     }
 
     fn call(&mut self, command: TransactionCommand, env: &mut Env<'_>) {

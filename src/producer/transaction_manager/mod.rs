@@ -12,7 +12,7 @@
 //! 1. `initTransactions()` finds the coordinator of `transactional.id` and gets a producer id and an epoch from it
 //!    ([`requests`]).
 //! 2. The producer adds a partition to the transaction before it sends the partition's first batch. Only one
-//!    coordinator request is in flight at a time, and no batch is sent during that time.
+//!    coordinator request is in flight at a time, and no batch is sent or expires during that time.
 //! 3. EndTxn is sent once every batch is acknowledged or has failed. An empty transaction sends no EndTxn.
 //! 4. An error either forces an abort or is fatal for the producer, depending on the error and the Kafka release
 //!    (see `rules::transactional_errors` and [`errors`]).
@@ -34,7 +34,6 @@ mod tests;
 use super::Producer;
 use crate::client::Obstacle;
 use crate::command::ClientError;
-use crate::common::is_internal;
 use crate::config::ProducerConfig;
 use crate::era::Era;
 use crate::ids::{CallId, TopicPartition};
@@ -297,9 +296,12 @@ impl Producer {
         self.transactions.as_ref()?.requests.obstacle()
     }
 
-    /// Whether a coordinator request is in flight, or waits for a connection or a back-off.
+    /// Whether a coordinator request is in flight, is about to be sent, or waits for a connection or a back-off.
     pub(super) fn waits_for_coordinator(&self, now: Time) -> bool {
-        self.transactions.as_ref().is_some_and(|transactions| transactions.requests.is_busy(now))
+        self.transactions.as_ref().is_some_and(|transactions| {
+            transactions.state != State::FatalError
+                && (transactions.requests.is_busy(now) || !transactions.partitions.new.is_empty())
+        })
     }
 
     /// Whether the producer is waiting to find a coordinator.

@@ -154,9 +154,13 @@ impl Requests {
         self.waiting.extend(self.held.take());
     }
 
-    /// Whether a request is in flight, or waits for a connection or a back-off.
+    /// Whether a request is in flight, waits for a connection or a back-off, or is next in the queue. EndTxn does not
+    /// count while it is queued, because it waits for the batches.
     pub(super) fn is_busy(&self, now: Time) -> bool {
-        self.in_flight.is_some() || self.held.is_some() || self.backoff_until > now
+        self.in_flight.is_some()
+            || self.held.is_some()
+            || self.backoff_until > now
+            || self.first().is_some_and(|first| !matches!(self.waiting[first].body, RequestBody::End { .. }))
     }
 
     /// Whether a FindCoordinator request is queued or in flight.
@@ -277,6 +281,21 @@ impl Producer {
             if let Some(later) = self.dispatch(job, env) {
                 return Err(later);
             }
+        }
+    }
+
+    /// Handles a refused login. If the sender was connecting in order to send a coordinator request, it drops that
+    /// request, and the queued ones fail with a fatal error (`TransactionManager.authenticationFailed`).
+    pub(in crate::producer) fn on_refused_login(&mut self, route: Route, env: &mut Env<'_>) {
+        let requests = &mut self.transactions_mut().requests;
+        let has_waited = |job: &mut TxnRequest| {
+            matches!(job.body, RequestBody::Find(..)) == (route.channel == Channel::Data)
+        };
+        if requests.held.take_if(has_waited).is_none() {
+            return;
+        }
+        for job in std::mem::take(&mut requests.waiting) {
+            self.fail_request_fatally(&job, ClientError::Kafka(ErrorCode::SASL_AUTHENTICATION_FAILED), env);
         }
     }
 

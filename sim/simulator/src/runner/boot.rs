@@ -16,7 +16,6 @@ use crate::language::syntax::problem::Problem;
 use crate::language::syntax::source::Path;
 use crate::simulation::World;
 use kafka::broker::replica::view::Role;
-use kafka::command::StartAt;
 use kafka::ids::{BrokerId, TopicPartition};
 use kafka::time::{Micros, Time};
 use std::cell::Cell;
@@ -88,10 +87,6 @@ impl Runner<'_> {
                 self.world.start_with_user(node, user);
             }
             self.begin_application(node, &client.spec);
-            let Some(assign) = &client.spec.assign else { continue };
-            let start = client.spec.from.map_or(StartAt::Reset, |word| word.0);
-            let assigned = assign.0.iter().map(|partition| (partition.0, start)).collect();
-            self.assign(node, assigned);
         }
         self.apply_initial()
     }

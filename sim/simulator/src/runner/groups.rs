@@ -5,7 +5,8 @@
 //! 2. The state of a group is read from its coordinator: the leader of the group's partition of `__consumer_offsets`.
 
 use super::observe::ClusterView;
-use super::transforms::{Transform, to_topics};
+use super::restarted::Restarts;
+use super::transforms::Transform;
 use super::{Runner, Stop};
 use crate::base::groups::GroupView;
 use crate::base::nodes::{Process, Status};
@@ -15,7 +16,7 @@ use crate::language::grammar::words::Partition;
 use crate::language::syntax::source::Path;
 use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::{MemberCommand, NodeCommand, StartAt};
-use kafka::consumer::application::{ApplicationBehaviour, Processing};
+use kafka::consumer::application::{AfterException, ApplicationBehaviour, Processing};
 use kafka::era::Era;
 use kafka::group::metadata::Group;
 use kafka::ids::{NodeId, Offset, TopicPartition};
@@ -39,6 +40,7 @@ pub struct Applications {
     /// For each consumer that uses manual assignment (`assign()`): its partitions, and the position at which it starts
     /// to read each one.
     pub assigned: SortedMap<NodeId, Vec<(TopicPartition, StartAt)>>,
+    pub(super) restarts: Restarts,
     /// The consumers whose applications have stopped polling.
     pub away: BTreeSet<NodeId>,
     /// The partitions that each consumer's application has paused with `pause()`. A consumer's entries are removed when
@@ -110,9 +112,7 @@ impl Runner<'_> {
         if wanted != Processing::default() {
             self.process(node, wanted);
         }
-        if let Some(topics) = &spec.subscribe {
-            self.subscribe(node, to_topics(topics));
-        }
+        self.read_as_declared(node, spec);
     }
 
     /// Sets how a consumer's application processes records.
@@ -124,6 +124,9 @@ impl Runner<'_> {
 
     /// Sets the whole behaviour of a consumer's application. The consumer gets it again after each restart.
     pub(crate) fn set_application(&mut self, node: NodeId, behaviour: ApplicationBehaviour) {
+        if behaviour.after_exception == AfterException::Restart {
+            self.applications.restarts.supervised.entry(node).or_default();
+        }
         let behaviour = Arc::new(behaviour);
         self.applications.behaviours.insert(node, Arc::clone(&behaviour));
         self.world.submit(node, NodeCommand::SetApplication(behaviour));
@@ -132,6 +135,7 @@ impl Runner<'_> {
     /// Makes the application on the consumer `node` subscribe to topics and start polling.
     pub fn subscribe(&mut self, node: NodeId, command: MemberCommand) {
         self.applications.away.remove(&node);
+        self.applications.restarts.reopened.remove(&node);
         self.applications.subscribed.insert(node, command.clone());
         self.applications.intended.insert(node, Intended::Subscription(command.clone()));
         self.command_member(node, command);
@@ -179,20 +183,7 @@ impl Runner<'_> {
         if let Some(behaviour) = self.applications.behaviours.get(&node) {
             self.world.submit(node, NodeCommand::SetApplication(Arc::clone(behaviour)));
         }
-        if let Some(command) = self.applications.subscribed.get(&node).cloned() {
-            self.command_member(node, command);
-        }
-        if let Some(command) = self.applications.shared.get(&node).cloned() {
-            self.world.submit(node, NodeCommand::Share(command));
-        }
-        // A consumer without a group has no stored position, so a step must say where it continues.
-        let client = self.ready.names.client(self.world.nodes.name(node));
-        if client.is_some_and(|client| client.spec.settings.get("group.id").is_none()) {
-            self.applications.assigned.remove(&node);
-        }
-        if let Some(partitions) = self.applications.assigned.get(&node).cloned() {
-            self.world.submit(node, NodeCommand::Assign(partitions));
-        }
+        self.read_after_restart(node);
         self.begin_transforms(node);
     }
 
@@ -249,9 +240,9 @@ impl<'a> ClusterView<'a> {
     /// can make it poll again.
     pub fn has_ended(self, node: NodeId) -> bool {
         match &*self.0.nodes.slot(node).process {
-            Process::Consumer(consumer) => consumer
-                .member()
-                .map_or(consumer.assigned().is_empty(), |member| member.application.has_ended()),
+            Process::Consumer(consumer) => {
+                consumer.has_ended() || consumer.member().is_none() && consumer.assigned().is_empty()
+            }
             _ => false,
         }
     }

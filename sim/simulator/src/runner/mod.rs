@@ -45,6 +45,7 @@ pub mod played;
 mod quiet;
 pub mod record_styles;
 mod recovery;
+mod restarted;
 pub mod result;
 pub mod sends;
 mod short_states;
@@ -483,10 +484,13 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Returns when a workload next sends records, a delayed `when` step fires, or a Rust test's code makes calls.
+    /// Returns when a workload next sends records, a delayed `when` step fires, a Rust test's code makes calls, or a
+    /// crashed consumer restarts.
     #[inline]
     fn next_timed_work(&self) -> Time {
-        self.traffic.next().unwrap_or(Time::NEVER).min(self.triggers.next_due()).min(self.next_calls_at())
+        let of_applications =
+            self.traffic.next().unwrap_or(Time::NEVER).min(self.applications.restarts.next());
+        of_applications.min(self.triggers.next_due()).min(self.next_calls_at())
     }
 
     /// Does the first kind of work of [`Self::next_timed_work`] that is due. Returns whether any was.
@@ -501,6 +505,8 @@ impl<'a> Runner<'a> {
             self.fire_due_triggers()?;
         } else if now >= self.next_calls_at() {
             self.make_due_calls();
+        } else if now >= self.applications.restarts.next() {
+            self.restart_crashed_consumer();
         } else {
             return Ok(false);
         }
@@ -549,6 +555,7 @@ impl<'a> Runner<'a> {
             received.after_event(&self.world, has_own_values);
         }
         operator_results.iter().for_each(|(operator, outcome)| self.on_operator(*operator, outcome));
+        self.end_crashed_consumers();
         self.advance_transforms();
         if !self.world.kernel.network.idle.newly_dropped.is_empty() {
             self.report_dropped_connections();

@@ -51,6 +51,7 @@ impl Runner<'_> {
     fn has_pending_work(&self) -> bool {
         self.triggers.next_due() != Time::NEVER
             || self.traffic.next().is_some()
+            || self.applications.restarts.next() != Time::NEVER
             || !self.orders.is_empty()
             || self.world.has_delayed_packet(INTERVAL)
             || self.watch().due().is_some()

@@ -52,6 +52,7 @@ impl World {
             Some(user) => _ = accounts.simulated.insert(client, user.into()),
             None => _ = accounts.simulated.remove(&client),
         });
+        self.give_accounts_to(client);
     }
 
     /// Starts a simulated client for the first time.
@@ -60,10 +61,16 @@ impl World {
         self.start_process(client, EventId::default());
     }
 
+    /// Gives a broker all accounts, and a client its user.
     pub(super) fn give_accounts_to(&mut self, node: NodeId) {
-        if let Some(accounts) = self.accounts.clone() {
-            self.configure_broker(node, |broker| broker.set_accounts(Arc::clone(&accounts)));
-        }
+        let Some(accounts) = self.accounts.clone() else { return };
+        let user = accounts.simulated.get(&node);
+        self.configure(node, |process| match process {
+            Process::Broker(broker) => broker.set_accounts(Arc::clone(&accounts)),
+            Process::Producer(producer) => producer.log_in_as(user.cloned()),
+            Process::Consumer(consumer) => consumer.log_in_as(user.cloned()),
+            _ => {}
+        });
     }
 
     /// Changes a node's current process and the one that each restart begins with, if the node is a broker.

@@ -96,6 +96,16 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
             plain(Zoom::Story, format!("has a FATAL error, and can run NO further transactions: {error}"))
         }
         ClientNote::BufferFull { .. } => once("its buffer is FULL: the application blocks in send()"),
+        ClientNote::SendReturns { lasted, queued } => {
+            let behind = match queued {
+                0 => String::new(),
+                1 => "; 1 more call is due".to_owned(),
+                more => format!("; {more} more calls are due"),
+            };
+            let lasted = super::duration::in_two_units(*lasted);
+            let before = "send() has BLOCKED its thread for ".to_owned();
+            Wording { once: true, ..listed(Zoom::Story, before, lasted + &behind, "") }
+        }
         ClientNote::BatchSplit { partition, parts } => {
             let text = match parts {
                 1 => format!(
@@ -130,7 +140,8 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
                 AfterException::PollAgain => "polls again without processing the remaining records",
                 AfterException::SkipRecord => "skips the record",
                 AfterException::Retry => "seeks back to the record",
-                _ => "closes the consumer",
+                AfterException::Restart => "its process exits",
+                AfterException::Close => "closes the consumer",
             };
             plain(Zoom::Story, format!("THROWS on offset {offset} of {partition}, and {then}"))
         }
@@ -192,7 +203,7 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
             plain(Zoom::Story, format!("its acknowledgement of {records} of {partition} fails: {error}"))
         }
         ClientNote::ShareConsumerFailed { error } => {
-            plain(Zoom::Story, format!("`poll` throws {}, and the share consumer stops", error.newest_name()))
+            plain(Zoom::Messages, format!("the share consumer stops after {}", error.newest_name()))
         }
         ClientNote::Polls => plain(Zoom::Effects, "its application polls"),
         ClientNote::PollReturned { records } => {

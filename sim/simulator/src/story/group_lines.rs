@@ -61,6 +61,9 @@ pub(crate) fn thread(nodes: &Nodes, node: NodeId, spins: bool) -> String {
     let has_ended = member.is_some_and(|member| member.application.has_ended());
     match member.map(|member| member.application.doing) {
         _ if has_ended => "its application has exited and does not poll".to_owned(),
+        _ if member.is_some_and(|member| member.application.is_held_by_send()) => {
+            "WAITING in KafkaProducer.send".to_owned()
+        }
         _ if member.is_some_and(|member| member.listener_returns_at().is_some()) => {
             "RUNNABLE in onPartitionsRevoked, called by KafkaConsumer.poll".to_owned()
         }
@@ -157,9 +160,17 @@ pub(super) fn rebalanced(event: &RebalanceEvent, context: &LineContext<'_>) -> W
     let member = member_of(context);
     let has_none = member.is_some_and(|member| member.membership.assigned().is_empty());
     let thrown = |exception: &str| {
-        let has_ended = member.is_none_or(|member| member.application.has_ended());
-        let then = if has_ended { "which ends its application" } else { "and its application polls again" };
-        Wording { once: !has_ended, ..plain(Zoom::Story, format!("`poll` THROWS {exception}, {then}")) }
+        let (has_ended, has_crashed) = match &*context.nodes.slot(context.node).process {
+            Process::Consumer(consumer) => (consumer.has_ended(), consumer.has_crashed()),
+            _ => (true, false),
+        };
+        let then = match (has_ended, has_crashed) {
+            (_, true) => "which ends its process",
+            (true, false) => "which ends its application",
+            (false, false) => "and its application polls again",
+        };
+        let once = !has_ended || has_crashed;
+        Wording { once, ..plain(Zoom::Story, format!("`poll` THROWS {exception}, {then}")) }
     };
     let text = match event {
         RebalanceEvent::Revoked(revoked) => format!("revokes {}", partitions(revoked)),

@@ -1,6 +1,6 @@
 //! `consumer-progress`: a consumer group keeps committing offsets while it has records to read.
 
-use super::excuse::{is_blocked_group, readable_end};
+use super::excuse::{is_blocked_group, is_stopped_by_application, readable_end};
 use crate::base::nodes::{Nodes, Process};
 use crate::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::history::observation::committed_log::CommittedLog;
@@ -43,9 +43,7 @@ pub(crate) fn finish(groups: &GroupsSeen, history: &History, context: &mut Conte
         let mut members = members(context.nodes, name);
         members
             .retain(|(_, member)| !matches!(member.membership.member_state(), Some(MemberState::Fatal(_))));
-        // Do not require progress in a topic if all its subscribers have stopped after a fatal exception from `poll`.
-        // Only an operator can restart them.
-        members.retain(|(_, member)| !member.application.has_ended());
+        members.retain(|(node, _)| !is_stopped_by_application(*node, context.nodes));
         let topics = members.iter().flat_map(|(_, member)| member.membership.topics().iter().copied());
         let topics: BTreeSet<Topic> = topics.collect_btree_set();
         for committed_log in history.committed_logs().filter(|log| topics.contains(&log.partition.topic)) {

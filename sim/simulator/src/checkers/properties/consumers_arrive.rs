@@ -1,6 +1,8 @@
 //! `consumers-arrive`: once the cluster is stable, every consumer has read up to the high watermark.
 
-use super::excuse::{is_blocked_group, is_marked_for_deletion, knows_nobody, readable_end};
+use super::excuse::{
+    is_blocked_group, is_marked_for_deletion, is_stopped_by_application, knows_nobody, readable_end,
+};
 use crate::base::nodes::{Nodes, Process, Status};
 use crate::checkers::findings::{Breach, Context, Property, PropertyIndex, breach, exceptions, report};
 use crate::history::observation::committed_log::CommittedLog;
@@ -37,7 +39,7 @@ pub(crate) fn finish(history: &History, context: &mut Context<'_>) {
     for (index, slot) in nodes.slots.iter().enumerate().filter(|(_, slot)| slot.status == Status::Up) {
         let Process::Consumer(consumer) = &*slot.process else { continue };
         let node = NodeId(index as u16);
-        if consumer.member().is_some_and(|member| member.application.has_ended()) {
+        if is_stopped_by_application(node, nodes) {
             continue;
         }
         for committed_log in history.committed_logs() {

@@ -8,7 +8,7 @@
 //! A client may know no running broker: every broker in its last metadata is down. It keeps retrying those brokers and
 //! never returns to its bootstrap servers (until KIP-899, which is opt-in up to 3.9).
 
-use crate::base::nodes::{Nodes, Status};
+use crate::base::nodes::{Nodes, Process, Status};
 use crate::checkers::findings::Context;
 use crate::history::observation::committed_log::{CommittedLog, Deletion, Seen};
 use crate::history::observation::empty_isr::EmptyIsr;
@@ -42,6 +42,15 @@ pub fn excuses(history: &History, nodes: &Nodes) -> Vec<Excuse> {
 pub fn knows_nobody(client: NodeId, nodes: &Nodes) -> bool {
     known_brokers(client, nodes)
         .is_some_and(|known| known.iter().all(|node| nodes.slot(*node).status == Status::Down))
+}
+
+/// Returns whether a consumer's application has ended, keeps getting exceptions that need an operator, or is blocked in
+/// `send()`. The group protocol and the fetches are then not why it makes no progress.
+pub(crate) fn is_stopped_by_application(node: NodeId, nodes: &Nodes) -> bool {
+    let Process::Consumer(consumer) = &*nodes.slot(node).process else { return false };
+    consumer.has_ended()
+        || consumer.keeps_throwing(nodes.now)
+        || consumer.member().is_some_and(|member| member.application.in_send_since().is_some())
 }
 
 /// Returns an acceptable reason for a partition to be unavailable, if there is one. Either its topic is being deleted,

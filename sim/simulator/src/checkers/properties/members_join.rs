@@ -2,7 +2,7 @@
 //!
 //! The other liveness properties of groups judge only members. They would not notice a coordinator that admits nobody.
 
-use super::excuse::{can_write, is_blocked_transform, knows_nobody};
+use super::excuse::{can_write, is_blocked_transform, is_stopped_by_application, knows_nobody};
 use crate::base::nodes::{Nodes, Process, Status};
 use crate::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::history::observation::groups_seen::{GroupsSeen, current, offsets_partition};
@@ -49,6 +49,14 @@ pub(crate) fn finish(groups: &GroupsSeen, history: &History, context: &mut Conte
         let Some((absence, log)) = absence.zip(offsets_partition(history, nodes, group)) else { continue };
         let is_shared = consumer.share().is_some();
         let is_excused = match absence {
+            // The client's credentials or the data are at fault, and not the group protocol.
+            Absence::Refused(
+                ErrorCode::SASL_AUTHENTICATION_FAILED
+                | ErrorCode::GROUP_AUTHORIZATION_FAILED
+                | ErrorCode::TOPIC_AUTHORIZATION_FAILED
+                | ErrorCode::CORRUPT_MESSAGE,
+            ) => continue,
+            Absence::NotJoined if is_stopped_by_application(node, nodes) => continue,
             Absence::Refused(ErrorCode::FENCED_INSTANCE_ID | ErrorCode::UNRELEASED_INSTANCE_ID) => {
                 context.excuses(Exception::TakenInstanceId, !is_shared)
             }

@@ -2,14 +2,16 @@
 
 use super::excuse::{coordinators_can_write, is_below_minimum, knows_nobody};
 use super::writes_succeed;
-use crate::base::nodes::Status;
+use crate::base::nodes::{Nodes, Process, Status};
 use crate::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::history::accounts::ledger::Outcome;
 use crate::history::observation::committed_log::CommittedLog;
 use crate::history::observation::history::History;
 use kafka::collections::SortedSet;
 use kafka::group::OFFSETS_TOPIC;
+use kafka::ids::NodeId;
 use kafka::messages::produce::Acks;
+use kafka::time::Time;
 
 pub(crate) const INFO: Property = Property {
     name: "sends-are-answered",
@@ -28,9 +30,15 @@ exceptions! {
     /// forever. Or the call is transactional, and a coordinator cannot write, a partition has no leader, or an ISR is
     /// too small for its marker.
     Unwritable,
-    /// The call, or an earlier one of its producer, waits for the metadata of a deleted topic. It may do so only for
-    /// `max.block.ms`.
+    /// The call, or an earlier one of its producer, waits for the metadata of a deleted topic. Each such call may
+    /// block for `max.block.ms`.
     DeletedTopic,
+}
+
+/// Returns whether the application of a producer is in a `send()` call that has not outlasted `max.block.ms`.
+fn may_block(node: NodeId, now: Time, nodes: &Nodes) -> bool {
+    let Process::Producer(producer) = &*nodes.slot(node).process else { return false };
+    producer.blocked_since().is_some_and(|since| now.since(since) <= producer.config().max_block)
 }
 
 pub(crate) fn finish(history: &History, context: &mut Context<'_>) {
@@ -69,7 +77,10 @@ pub(crate) fn finish(history: &History, context: &mut Context<'_>) {
                 || ledger.transactions.of(send.id).is_some() && !can_end_transactions()
         };
         if blocked.contains(&send.producer)
-            && context.excuses(Exception::DeletedTopic, ledger.may_block(send, context.at))
+            && context.excuses(
+                Exception::DeletedTopic,
+                ledger.may_block(send, context.at) || may_block(send.producer, context.at, nodes),
+            )
             || context.excuses(Exception::NoKnownBroker, knows_nobody(send.producer, nodes))
             || context.excuses(Exception::Unwritable, is_unwritable())
         {

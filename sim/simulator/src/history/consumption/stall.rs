@@ -255,6 +255,8 @@ impl Diagnosis<'_> {
                 "every member has stopped after `poll` threw an exception",
                 &self.consumers(),
             );
+        } else if all(&|_, member| member.application.is_held_by_send()) {
+            "every member is blocked in `send()`"
         } else if all(&|node, member| {
             nodes.slot(node).status == Status::Paused || member.application.doing == Doing::Nothing
         }) {
@@ -295,7 +297,17 @@ impl Diagnosis<'_> {
             return Some(format!("the process of {name} is paused"));
         }
         match application {
-            Some(it) if it.has_ended() => {
+            _ if consumer.stuck_at_unreadable_batch().is_some() && !consumer.has_ended() => {
+                let partition = consumer.stuck_at_unreadable_batch()?;
+                return Some(format!(
+                    "each `poll` of {name} throws on a batch of {partition} that is corrupt or has an unknown \
+                     compression type, and it cannot continue without a seek"
+                ));
+            }
+            Some(it) if it.in_send_since().is_some() => {
+                return Some(format!("{name} is blocked in `send()`"));
+            }
+            _ if consumer.has_ended() => {
                 let stopped = format!("{name} has stopped after `poll` threw an exception");
                 return Some(self.with_fatal_error(&stopped, &[node]));
             }
@@ -312,11 +324,9 @@ impl Diagnosis<'_> {
             _ => {}
         }
         let mut assigned = consumer.assigned().iter();
-        if assigned.any(|it| it.partition == log.partition && it.state == FetchState::Stopped) {
-            // Only a batch that the consumer cannot decode stops it without an exception that is reported.
-            let exception = self.exceptions.get(&(node, log.partition));
-            let thrown =
-                exception.map_or("on a batch that is corrupt or has an unknown compression type", |it| it);
+        if assigned.any(|it| it.partition == log.partition && it.state == FetchState::Stopped)
+            && let Some(thrown) = self.exceptions.get(&(node, log.partition))
+        {
             return Some(format!("`poll` has thrown {thrown}, and {name} cannot continue without a seek"));
         }
         let (is_busy, advances) = (self.reader.busy.contains(&node), self.advancing.contains(&node));

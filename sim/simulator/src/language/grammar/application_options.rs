@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Application {
-    /// The group members whose application changes.
+    /// The group members whose application changes. With only `after_exception`, it can be any consumers.
     pub by: Many<String>,
     /// The longest processing time of a record. Times are spread evenly from the consumer's `processing` up to this.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -25,8 +25,8 @@ pub struct Application {
     /// How often such a record throws in one process before it succeeds. By default it always throws.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub throws_times: Option<u32>,
-    /// What the application does after a record throws. With any value but `close`, it also polls again after a
-    /// failed rebalance.
+    /// What the application does after a record or `poll` throws. `skip-record` and `retry` poll again after an
+    /// exception of `poll`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub after_exception: Option<AfterExceptionWord>,
     /// With `retry`, how often a record is tried before it is skipped. Default: 10, as in Spring.
@@ -59,6 +59,8 @@ pub struct Application {
 pub enum AfterExceptionWord {
     /// The exception ends the poll loop, and the consumer is closed. This is the default.
     Close,
+    /// The exception ends the process without `close`, and it starts again after 1 s.
+    Restart,
     /// The application drops the rest of the polled records, and polls again.
     PollAgain,
     /// The application continues with the next record.
@@ -79,6 +81,7 @@ impl Application {
     pub(crate) fn changes(&self) -> Vec<String> {
         let after = |word| match word {
             AfterExceptionWord::Close => "closes the consumer after an exception",
+            AfterExceptionWord::Restart => "restarts after an exception",
             AfterExceptionWord::PollAgain => "polls again after an exception",
             AfterExceptionWord::SkipRecord => "skips a record that throws",
             AfterExceptionWord::Retry => "retries a record that throws",

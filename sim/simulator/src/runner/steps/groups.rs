@@ -50,7 +50,9 @@ impl Act<Subscribe> for verb::Subscribe {
     fn no_effect(subscribe: &Subscribe, run: &Runner<'_>) -> Option<String> {
         let command = subscribe.command()?;
         let is_unchanged = |node: &NodeId| {
-            run.applications.subscribed.get(node) == Some(&command) && !run.observed().has_ended(*node)
+            run.applications.subscribed.get(node) == Some(&command)
+                && !run.observed().has_ended(*node)
+                && !run.applications.restarts.reopened.contains(node)
         };
         no_effect(run, &subscribe.by, is_unchanged, |consumer| {
             format!("{consumer} already has this subscription")
@@ -126,7 +128,13 @@ fn poll(polls: bool, by: &Many<String>, run: &mut Runner<'_>, at: &At<'_>) -> Re
             true => run.applications.away.remove(&node),
             false => run.applications.away.insert(node),
         };
-        run.command_member(node, MemberCommand::Poll(polls));
+        // An application that has closed its group member after an exception needs a new one.
+        let is_gone =
+            run.consumer(node).is_some_and(|it| it.has_ended_by_exception() && it.member().is_some());
+        match polls && is_gone {
+            true => run.read_again(node),
+            false => run.command_member(node, MemberCommand::Poll(polls)),
+        }
     }
     Ok(())
 }
@@ -285,9 +293,7 @@ fn leave(command: &MemberCommand, by: &Many<String>, run: &mut Runner<'_>, at: &
             run.world.submit(node, NodeCommand::ShutDown);
             continue;
         }
-        run.applications.subscribed.remove(&node);
-        run.applications.shared.remove(&node);
-        run.applications.assigned.remove(&node);
+        run.stop_reading(node, *command == MemberCommand::Close);
         run.command_member(node, command.clone());
     }
     Ok(())

@@ -5,9 +5,11 @@ use crate::base::nodes::Status;
 use crate::language::grammar::step::verb;
 use crate::language::grammar::words::Role;
 use crate::language::syntax::problem::Problem;
+use crate::language::syntax::source::Path;
 use crate::runner::{At, EffectTracker, Needs, Runner, Stop};
 use kafka::command::NodeCommand;
 use kafka::ids::NodeId;
+use kafka::node::ExitReason;
 
 pub(super) const RUNS: &[Status] = &[Status::Up, Status::Paused];
 
@@ -30,7 +32,9 @@ impl Act<Role> for verb::Restart {
     }
 
     fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        let (node, node_name) = run.process_in(whom, &[Status::Down], &at.argument)?;
+        let (node, node_name) = run.find(whom, &at.argument)?;
+        run.end_closed_consumer(node, &at.argument)?;
+        run.must_be(node, &[Status::Down], &at.argument)?;
         run.heading(&format!("restart {node_name}"));
         run.start_again(node);
         Ok(())
@@ -38,8 +42,23 @@ impl Act<Role> for verb::Restart {
 }
 
 impl Runner<'_> {
+    /// Ends the process of a consumer that is closed, so that it can start again.
+    pub(super) fn end_closed_consumer(&mut self, node: NodeId, path: &Path) -> Result<(), Stop> {
+        match self.has_close_returned(node).filter(|_| self.world.nodes.slot(node).status == Status::Up) {
+            None => {}
+            Some(true) => self.world.end(node, Some(ExitReason::ShutDown)),
+            Some(false) => {
+                let name = self.world.nodes.name(node);
+                let problem = Problem::new(format!("{name} is still closing at this moment"))
+                    .help("wait with `run_for` before this step, or end the process with `kill`");
+                return Err(Stop::Bad((path.clone(), problem)));
+            }
+        }
+        Ok(())
+    }
+
     /// Starts a process that is down, and its application.
-    pub(super) fn start_again(&mut self, node: NodeId) {
+    pub(in crate::runner) fn start_again(&mut self, node: NodeId) {
         self.applications.resumed.remove(&node);
         self.supervise_restart(node);
         self.world.restart(node);

@@ -50,6 +50,7 @@ impl Runner<'_> {
     }
 
     fn restart_with(&mut self, node: NodeId, change: Change<'_>, path: &Path) -> Result<(), Stop> {
+        self.end_closed_consumer(node, path)?;
         self.must_be(node, &[Status::Down], path)?;
         self.heading(&format!("restart {}{}", self.world.nodes.name(node), change.in_words()));
         self.deploy(node, change, path)?;

@@ -40,8 +40,11 @@ impl ShareSubscribe {
 impl Act<ShareSubscribe> for verb::ShareSubscribe {
     fn no_effect(step: &ShareSubscribe, run: &Runner<'_>) -> Option<String> {
         let is_unchanged = |name: &String| {
-            run.world.nodes.find(name).and_then(|node| run.applications.shared.get(&node))
-                == Some(&step.command())
+            run.world.nodes.find(name).is_some_and(|node| {
+                run.applications.shared.get(&node) == Some(&step.command())
+                    && !run.applications.restarts.reopened.contains(&node)
+                    && run.has_close_returned(node).is_none()
+            })
         };
         step.by
             .0
@@ -58,6 +61,7 @@ impl Act<ShareSubscribe> for verb::ShareSubscribe {
             run.create_small_internal_topics(Uses { groups: false, transactions: false, shares: true });
         }
         for node in nodes {
+            run.applications.restarts.reopened.remove(&node);
             run.applications.shared.insert(node, step.command());
             run.world.submit(node, NodeCommand::Share(step.command()));
         }

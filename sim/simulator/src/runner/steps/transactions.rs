@@ -126,10 +126,7 @@ impl Act<Transform> for verb::Transform {
                 return Err(Stop::Bad((at.argument.clone(), problem)));
             }
             let one = transforms::Transform::new(pair[0], pair[1], input_topic, output_topic.0, guarantee);
-            run.applications
-                .transforms
-                .retain(|other| other.consumer != one.consumer && other.producer != one.producer);
-            run.applications.transforms.push(one);
+            run.add_transform(one);
             run.begin_transforms(pair[0]);
         }
         Ok(())

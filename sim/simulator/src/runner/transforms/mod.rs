@@ -17,13 +17,15 @@
 //! `max.poll.interval.ms`. An application with worker threads (`threads`) keeps polling while the threads work. It
 //! aborts if a partition that they are processing is revoked.
 //!
+//! A `send()` that blocks holds the whole instance (`blocked_sends`).
+//!
 //! The output record for the input value `m1` has the value `m1'`. If the simulator generated the input value, the
 //! output value is made of the input's partition and offset: `0#17'`.
 
+mod blocked_sends;
 mod without_transactions;
 
 use super::Runner;
-use super::sends::Payload;
 use crate::base::nodes::Status;
 use crate::base::record_name;
 use crate::history::accounts::transactions::Input;
@@ -54,6 +56,7 @@ pub struct Transform {
     stage: Stage,
     guarantee: Guarantee,
     output: without_transactions::Output,
+    sending: blocked_sends::Sending,
     /// The result of the producer's transactional call, such as `commitTransaction`, that the application is waiting
     /// for. `None` until the call returns.
     call_result: Option<Result<(), ClientError>>,
@@ -122,6 +125,7 @@ impl Transform {
             stage: Stage::Ended,
             guarantee,
             output: Default::default(),
+            sending: Default::default(),
             call_result: None,
             returned: Poll::default(),
             polls: VecDeque::new(),
@@ -189,6 +193,26 @@ impl Runner<'_> {
         self.applications.transforms.iter().any(|it| it.consumer == consumer && !it.polls.is_empty())
     }
 
+    /// Adds an instance in place of those that use one of its clients.
+    pub(crate) fn add_transform(&mut self, new: Transform) {
+        let is_replaced = |old: &mut Transform| old.consumer == new.consumer || old.producer == new.producer;
+        for old in Vec::from_iter(self.applications.transforms.extract_if(.., is_replaced)) {
+            let mut behaviour = self.applications.behaviour(old.consumer);
+            if std::mem::take(&mut behaviour.waits_for_sends) {
+                self.set_application(old.consumer, behaviour);
+            }
+            if self
+                .world
+                .nodes
+                .member(old.consumer)
+                .is_some_and(|it| it.application.in_send_since().is_some())
+            {
+                self.command_member(old.consumer, MemberCommand::InSend(false));
+            }
+        }
+        self.applications.transforms.push(new);
+    }
+
     /// Starts or restarts each consume-transform-produce application that uses the given client (`of`) as its consumer
     /// or producer.
     pub(crate) fn begin_transforms(&mut self, of: NodeId) {
@@ -223,6 +247,7 @@ impl Runner<'_> {
     fn end_transform(&mut self, index: usize) {
         let own = &mut self.applications.transforms[index];
         (own.stage, own.call_result, own.polls) = (Stage::Ended, None, VecDeque::new());
+        own.sending.unreturned = None;
         let consumer = own.consumer;
         if self.applications.subscribed.remove(&consumer).is_some() && !self.is_down(consumer) {
             self.command_member(consumer, MemberCommand::Unsubscribe);
@@ -245,6 +270,7 @@ impl Runner<'_> {
                 Guarantee::Transactions => self.advance_with_transactions(index),
                 Guarantee::Flushes | Guarantee::Nothing => self.advance_without_transactions(index),
             }
+            self.follow_sends(index);
         }
     }
 
@@ -346,19 +372,19 @@ impl Runner<'_> {
     /// Sends the output record for each input record whose processing has finished. After the last output record, sends
     /// the consumed offsets to the transaction.
     fn send_results(&mut self, index: usize) {
-        let Transform { consumer, producer, to, .. } = self.applications.transforms[index];
+        let consumer = self.applications.transforms[index].consumer;
         let has_threads = self.has_threads(consumer);
         let polls = &mut self.applications.transforms[index].polls;
         if has_threads && polls.iter().any(|(_, poll)| poll.is_revoked) {
             self.command_member(consumer, MemberCommand::Poll(false));
             return self.call(index, Stage::Aborts, TransactionCommand::Abort);
         }
-        let (member, poll) = &mut polls[0];
-        for ToSend { key, value, .. } in poll.results.extract_if(.., |result| result.is_done) {
-            for command in self.sends.produce(producer, to, Payload::Named(vec![value]), key.as_deref()) {
-                self.world.submit(producer, command);
-            }
+        for ToSend { key, value, .. } in
+            Vec::from_iter(polls[0].1.results.extract_if(.., |result| result.is_done))
+        {
+            self.send_output(index, key.as_deref(), value);
         }
+        let (member, poll) = &self.applications.transforms[index].polls[0];
         if !poll.results.is_empty() {
             return;
         }

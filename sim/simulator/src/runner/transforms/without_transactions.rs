@@ -11,9 +11,8 @@ use super::{Poll, Stage, ToSend, Transform, to_topics};
 use crate::language::check::verbs::transactions::Guarantee;
 use crate::language::grammar::words::Many;
 use crate::runner::Runner;
-use crate::runner::sends::Payload;
 use kafka::collections::SortedSet;
-use kafka::command::{Delivery, MemberCommand, NodeCommand, SendId};
+use kafka::command::{Delivery, MemberCommand, SendId};
 use kafka::consumer::application::Commits;
 use kafka::ids::NodeId;
 
@@ -52,13 +51,13 @@ impl Runner<'_> {
         let (consumer, flushes, topics) =
             (own.consumer, own.guarantee == Guarantee::Flushes, Many(vec![own.from.clone()]));
         let mut behaviour = self.applications.behaviour(consumer);
-        let flushed = std::mem::replace(&mut behaviour.flushes_before_commit, flushes);
+        behaviour.flushes_before_commit = flushes;
+        // An instance that flushes waits for its `send()` calls anyway.
+        behaviour.waits_for_sends = !flushes;
         if flushes {
             behaviour.processing.commits = Commits::AfterWork;
         }
-        if flushes || flushed {
-            self.set_application(consumer, behaviour);
-        }
+        self.set_application(consumer, behaviour);
         self.subscribe(consumer, to_topics(&topics));
     }
 
@@ -68,18 +67,13 @@ impl Runner<'_> {
         if own.stage == Stage::Ended {
             return;
         }
-        for ToSend { key, value, .. } in own.returned.results.extract_if(.., |result| result.is_done) {
-            for command in
-                self.sends.produce(own.producer, own.to, Payload::Named(vec![value]), key.as_deref())
-            {
-                if let NodeCommand::Produce { send, .. } | NodeCommand::ProduceEach { first: send, .. } =
-                    command
-                {
-                    own.output.unacknowledged.insert(send);
-                }
-                self.world.submit(own.producer, command);
-            }
+        for ToSend { key, value, .. } in
+            Vec::from_iter(own.returned.results.extract_if(.., |result| result.is_done))
+        {
+            let send = self.send_output(index, key.as_deref(), value);
+            self.applications.transforms[index].output.unacknowledged.insert(send);
         }
+        let own = &mut self.applications.transforms[index];
         let Some(application) = self.world.nodes.member(own.consumer).map(|member| &member.application)
         else {
             return;

@@ -158,6 +158,7 @@ fn of_client(note: &ClientNote) -> Shown {
         | ClientNote::PollReturned { .. }
         | ClientNote::EpochRefused { .. }
         | ClientNote::FetchRefused { .. }
+        | ClientNote::ShareConsumerFailed { .. }
         | ClientNote::LocksRenewed { .. } => Shown::IfExpected,
         _ => Shown::Always,
     }

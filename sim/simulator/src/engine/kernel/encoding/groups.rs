@@ -57,6 +57,7 @@ pub(super) fn command(hash: &mut RunningHash, command: &MemberCommand) {
             hash.put(processing.per_record.0);
         }
         MemberCommand::Poll(polls) => head(hash, 16, u8::from(*polls), 0),
+        MemberCommand::InSend(is_in_send) => head(hash, 16, 2 + u8::from(*is_in_send), 0),
         MemberCommand::Pause(partitions, pauses) => {
             head(hash, 19, u8::from(*pauses), partitions.len());
             partitions.iter().for_each(|partition| topic_partition(hash, *partition));

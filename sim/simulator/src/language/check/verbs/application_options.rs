@@ -1,7 +1,7 @@
 //! Checks the step `application`, which makes a consumer's application behave as real ones do.
 
 use super::Verb;
-use crate::language::check::members::members;
+use crate::language::check::members::{any_consumer, members};
 use crate::language::check::mentions::value;
 use crate::language::check::names::Names;
 use crate::language::grammar::application_options::{AfterExceptionWord, Application};
@@ -26,6 +26,7 @@ impl Application {
         behaviour.after_exception = match self.after_exception {
             None => behaviour.after_exception,
             Some(AfterExceptionWord::Close) => AfterException::Close,
+            Some(AfterExceptionWord::Restart) => AfterException::Restart,
             Some(AfterExceptionWord::PollAgain) => AfterException::PollAgain,
             Some(AfterExceptionWord::SkipRecord) => AfterException::SkipRecord,
             Some(AfterExceptionWord::Retry) => AfterException::Retry,
@@ -84,7 +85,12 @@ impl Application {
 
 impl Verb<Application> for verb::Application {
     fn check(application: &Application, names: &Names, path: &Path) -> Result<(), Found> {
-        members(names, &application.by, &path.key("by"))?;
+        let by = path.key("by");
+        if application.after_exception.is_some() && application.changes().len() == 1 {
+            let mut all = application.by.0.iter().enumerate();
+            return all.try_for_each(|(index, name)| any_consumer(names, name, &by.index(index)));
+        }
+        members(names, &application.by, &by)?;
         if application.changes().is_empty() {
             let problem = Problem::new("this `application` changes nothing");
             let help = "add a key such as `processing_up_to`, `throws_on`, `after_exception` or `commits_last_record`";

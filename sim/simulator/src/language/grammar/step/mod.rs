@@ -275,7 +275,8 @@ verbs! {
     /// Kills a process (SIGKILL). Its memory is lost, but the page cache survives. Takes a node, or a role such as
     /// `leader of orders-0`.
     Kill(Role) = "kill", Fault;
-    /// Starts a process that is down. Takes a node, or a role such as `leader of orders-0`.
+    /// Starts a process that is down, or a consumer that is closed. Takes a node, or a role such as
+    /// `leader of orders-0`.
     Restart(Role) = "restart", Fault;
     /// Cuts the power of a machine. Its memory and, by default, its unflushed data are lost. Takes a node, a role such
     /// as `controller`, or an object with `node` and `survives` (which unflushed writes are kept).

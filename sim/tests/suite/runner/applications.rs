@@ -1,0 +1,254 @@
+//! Tests that a simulated application feels the calls that block or throw, and what it does after a restart.
+
+use crate::support::folder::Folder;
+use serde_json::{Value, json};
+
+const LOGIN: &str = "SASL_AUTHENTICATION_FAILED";
+const DENIED: &str = "TOPIC_AUTHORIZATION_FAILED";
+
+fn folder(release: &str, cluster: Value, steps: Value) -> Folder {
+    let scenario = json!({
+        "format": 4, "title": "A case", "cluster": cluster, "steps": steps, "verdicts": { release: "holds" },
+    });
+    Folder::with(&[("s.json", &scenario.to_string())])
+}
+
+/// Runs a scenario whose expectations must be met, and returns the statistics of its clients.
+#[track_caller]
+fn clients_of(release: &str, cluster: Value, steps: Value) -> Value {
+    let ran = folder(release, cluster, steps).trial("run s.json --format json");
+    assert_eq!(ran.code, 0, "{}{}", ran.out, ran.errors);
+    let run: Value =
+        serde_json::from_str(ran.out.lines().next().expect("there is a result")).expect("it is JSON");
+    run["clients"].clone()
+}
+
+/// Returns a cluster with the topics `t` and `u`, and with `consumer-1` as `consumer` describes it.
+fn cluster(consumer: Value) -> Value {
+    json!({
+        "brokers": 1,
+        "settings": {
+            "offsets.topic.num.partitions": 1,
+            "group.initial.rebalance.delay.ms": 0,
+            "auto.create.topics.enable": false,
+        },
+        "topics": { "t": { "partitions": 2 }, "u": {} },
+        "clients": { "producer-1": {}, "consumer-1": consumer },
+    })
+}
+
+/// Each kind of consumer: its entry in `clients`, and the step with which it begins to read `t`.
+fn consumers() -> [(Value, Value); 4] {
+    let subscribe = json!({ "subscribe": { "by": "consumer-1", "to": "t" } });
+    let member =
+        |protocol| json!({ "group.id": "g", "group.protocol": protocol, "auto.offset.reset": "earliest" });
+    [
+        (member("classic"), subscribe.clone()),
+        (member("consumer"), subscribe),
+        (
+            json!({}),
+            json!({ "consume": { "by": "consumer-1", "from": ["t-0", "t-1"], "start": "earliest" } }),
+        ),
+        (json!({ "group.id": "g" }), json!({ "share_subscribe": { "by": "consumer-1", "to": "t" } })),
+    ]
+}
+
+fn after_exception(word: &str) -> Value {
+    json!({ "application": { "by": "consumer-1", "after_exception": word } })
+}
+
+fn produce(to: &str, value: &str) -> Value {
+    json!({ "produce": { "by": "producer-1", "to": to, "value": value } })
+}
+
+/// Returns how many records the consumer or the share consumer has received.
+fn received(clients: &Value) -> u64 {
+    let shared = clients["share_groups"].as_array().into_iter().flatten();
+    clients["different_records_read"].as_u64().unwrap()
+        + shared.filter_map(|it| it["accepted"].as_u64()).sum::<u64>()
+}
+
+#[test]
+fn each_blocked_send_of_a_workload_has_its_own_max_block_ms() {
+    let mut cluster = cluster(json!({}));
+    cluster["clients"] = json!({ "producer-1": { "max.block.ms": 4000 } });
+    let steps = json!([
+        { "kill": "broker-0" },
+        { "workload": { "to": "t", "every": "1s", "count": 12 } },
+        { "run_for": "9s" },
+        { "restart": "broker-0" },
+        { "run_for": "40s" },
+    ]);
+    let clients = clients_of("4.4", cluster, steps);
+    let (failed, written) =
+        (clients["records_failed"].as_u64().unwrap(), clients["records_written"].as_u64().unwrap());
+    assert!((2..=5).contains(&failed) && failed + written == 12, "{clients}");
+    assert!(clients["longest_wait_us"].as_u64() >= Some(7_000_000), "{clients}");
+}
+
+#[test]
+fn a_transform_that_blocks_in_send_leaves_its_group() {
+    let manual = json!({ "enable.auto.commit": false });
+    let kinds = [
+        (json!({}), json!({})),
+        (json!({ "processing": "10ms" }), json!({})),
+        (json!({ "group.protocol": "consumer" }), json!({})),
+        (manual.clone(), json!({})),
+        (manual, json!({ "transactional.id": "x" })),
+    ];
+    for (mut consumer, producer) in kinds {
+        consumer["group.id"] = "g".into();
+        consumer["auto.offset.reset"] = "earliest".into();
+        consumer["max.poll.interval.ms"] = 10_000.into();
+        let mut cluster = cluster(consumer);
+        cluster["clients"]["producer-2"] = producer;
+        let steps = json!([
+            { "produce": { "by": "producer-1", "to": "t-0", "values": ["m1", "m2"] } },
+            { "delete_topic": "u" },
+            { "run_for": "1s" },
+            { "transform": { "by": { "consumer-1": "producer-2" }, "from": "t", "to": "u" } },
+            { "run_for": "8s" },
+            { "expect": { "group": { "of": "g", "members": 1 } } },
+            { "run_for": "12s" },
+            { "expect": { "group": { "of": "g", "members": 0 } } },
+            { "expect": { "not": { "committed": { "group": "g", "of": "t-0", "at_least": 1 } } } },
+            { "create_topic": { "topic": "u" } },
+            { "run_until": { "committed": { "group": "g", "of": "t-0", "is": 2 } } },
+        ]);
+        assert_eq!(clients_of("4.4", cluster, steps)["records_unanswered"], 0);
+    }
+}
+
+#[test]
+fn a_refused_login_ends_or_restarts_the_application_or_is_caught() {
+    for (mut consumer, reads) in consumers() {
+        consumer["sasl.username"] = "shop".into();
+        for (word, records) in [("close", 0), ("restart", 1), ("poll-again", 1)] {
+            let steps = json!([
+                { "invalidate_password": "shop" }, after_exception(word), reads, { "run_for": "4s" },
+                { "restore_password": "shop" }, { "run_for": "15s" }, produce("t-0", "m1"), { "run_for": "2s" },
+            ]);
+            let clients = clients_of("4.4", cluster(consumer.clone()), steps);
+            let exceptions = clients["polls_failed_by"][LOGIN].as_u64().unwrap_or(0);
+            assert_eq!(
+                (exceptions.min(2), received(&clients)),
+                (1 + records, records),
+                "{reads} {word}: {clients}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_refused_login_fails_the_calls_of_a_producer_that_wait_for_a_connection() {
+    let mut cluster = cluster(json!({}));
+    cluster["clients"] = json!({
+        "producer-1": { "sasl.username": "shop" },
+        "producer-2": { "sasl.username": "shop", "transactional.id": "x" },
+    });
+    let steps = json!([
+        { "invalidate_password": "shop" }, produce("t-0", "m1"), { "init": "producer-2" }, { "run_for": "3s" },
+    ]);
+    let clients = clients_of("4.4", cluster, steps);
+    assert_eq!(clients["records_failed_by"], json!({ LOGIN: 1 }));
+    assert_eq!(clients["transaction_calls_failed_by"], json!({ format!("initTransactions: {LOGIN}"): 1 }));
+}
+
+#[test]
+fn poll_throws_for_a_topic_that_the_consumer_may_not_describe() {
+    for (mut consumer, reads) in consumers() {
+        consumer["sasl.username"] = "shop".into();
+        let mut cluster = cluster(consumer);
+        cluster["settings"]["authorizer.class.name"] =
+            "org.apache.kafka.metadata.authorizer.StandardAuthorizer".into();
+        cluster["acls"] = json!([{ "user": "shop", "operations": "Read", "group": "g" }]);
+        let clients = clients_of("4.4", cluster, json!([reads, { "run_for": "5s" }]));
+        assert_eq!(clients["polls_failed_by"], json!({ DENIED: 1 }), "{reads}");
+    }
+}
+
+fn flipped_bit() -> Value {
+    let rot = json!({ "file": "t-0/00000000000000000000.log", "position": -2 });
+    json!({ "disk": { "at": "broker-0", "fault": { "rot": rot } } })
+}
+
+#[test]
+fn a_corrupt_batch_stops_all_partitions_until_a_seek() {
+    for (consumer, reads) in consumers().into_iter().take(3) {
+        let steps = json!([
+            produce("t-0", "m1"), { "run_until": { "acked": "m1" } },
+            produce("t-0", "m2"), { "run_until": { "acked": "m2" } },
+            flipped_bit(), after_exception("poll-again"), reads, { "run_for": "5s" },
+            produce("t-1", "m3"), { "run_for": "5s" },
+            { "expect": { "read": "m1" } }, { "expect": { "not": { "read": "m3" } } },
+            { "seek": { "by": "consumer-1", "of": "t-0", "to": 2 } }, { "run_until": { "read": "m3" } },
+        ]);
+        let ran = folder("4.4", cluster(consumer), steps).trial("run s.json");
+        ran.says(
+            ran.code,
+            &["`poll` THROWS CORRUPT_MESSAGE, and its application polls again", "until m3 read"],
+        );
+        assert!(!ran.out.contains("not met"), "{}", ran.out);
+    }
+}
+
+#[test]
+fn a_share_consumer_rejects_a_corrupt_batch_and_throws() {
+    let [.., (consumer, reads)] = consumers();
+    let steps = json!([
+        reads, { "run_for": "8s" }, { "pause": "consumer-1" }, { "run_for": "1s" },
+        produce("t-0", "m1"), { "run_until": { "acked": "m1" } },
+        flipped_bit(), { "resume": "consumer-1" }, { "run_for": "2s" },
+    ]);
+    let ran = folder("4.4", cluster(consumer), steps).trial("run s.json");
+    ran.says(ran.code, &["`poll` THROWS CORRUPT_MESSAGE, which ends its application", "1 rejected"]);
+}
+
+#[test]
+fn poll_throws_if_the_broker_is_too_old_to_be_kept_from_creating_topics() {
+    for (broker, exceptions) in [("0.10.2", json!({ "UNSUPPORTED_VERSION": 1 })), ("0.11.0", json!({}))] {
+        let cluster = json!({
+            "brokers": 1, "topics": { "t": {} }, "eras": { "broker-0": broker },
+            "clients": { "consumer-1": { "assign": "t-0", "allow.auto.create.topics": false } },
+        });
+        assert_eq!(clients_of("2.8", cluster, json!([{ "run_for": "1s" }]))["polls_failed_by"], exceptions);
+    }
+}
+
+#[test]
+fn the_coordinator_refuses_an_internal_topic_in_a_transaction() {
+    let cluster = json!({
+        "brokers": 1,
+        "topics": { "__consumer_offsets": { "partitions": 1 } },
+        "clients": { "producer-1": { "transactional.id": "x" } },
+    });
+    let steps = json!([
+        { "init": "producer-1" }, { "run_for": "2s" }, { "begin": "producer-1" },
+        produce("__consumer_offsets-0", "m1"), { "run_for": "1s" },
+    ]);
+    assert_eq!(clients_of("3.9", cluster, steps)["records_failed_by"], json!({ DENIED: 1 }));
+}
+
+#[test]
+fn a_closed_consumer_reads_again_after_a_restart() {
+    let declared = (json!({ "assign": "t-0", "from": "earliest" }), json!({ "run_for": "1ms" }));
+    let [classic, of_new_protocol, _, shared] = consumers();
+    for (consumer, reads) in [classic, of_new_protocol, shared, declared] {
+        for between in [json!({ "kill": "consumer-1" }), json!({ "run_for": "1s" })] {
+            let steps = json!([
+                reads, { "run_for": "8s" }, { "close": "consumer-1" }, { "run_for": "1s" }, between,
+                { "restart": "consumer-1" }, { "run_for": "8s" }, produce("t-0", "m1"), { "run_for": "2s" },
+            ]);
+            let clients = clients_of("4.4", cluster(consumer.clone()), steps);
+            assert_eq!(received(&clients), 1, "{reads} {between}: {clients}");
+        }
+    }
+}
+
+#[test]
+fn a_restart_during_close_is_told_to_wait() {
+    let steps = json!([{ "run_for": "2s" }, { "close": "consumer-1" }, { "restart": "consumer-1" }]);
+    folder("4.4", cluster(json!({ "group.id": "g", "subscribe": "t" })), steps)
+        .trial("run s.json")
+        .says(2, &["consumer-1 is still closing", "run_for"]);
+}
