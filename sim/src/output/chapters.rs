@@ -418,6 +418,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "close-with-open-transaction",
             "coordinator-dies",
             "commit-times-out-and-succeeds",
+            "send-outlasts-its-timeout",
             "exactly-once-after-crash",
             "abort-does-not-rewind",
             "zombie",
@@ -508,7 +509,14 @@ pub(super) const CHAPTERS: &[Chapter] = &[
     Chapter {
         name: "security",
         about: "what a missing ACL or a changed password does to running clients",
-        order: &["acl-replaced", "first-acl", "denied-at-start", "idempotent-write", "rotated-password"],
+        order: &[
+            "acl-replaced",
+            "first-acl",
+            "denied-at-start",
+            "idempotent-write",
+            "rotated-password",
+            "password-ends-poll-loop",
+        ],
     },
     Chapter {
         name: "patterns",
@@ -520,6 +528,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "retry-in-place",
             "poll-after-exception",
             "at-least-once-transform",
+            "blocked-send-evicts",
             "lag-never-zero",
             "commit-from-new-process",
         ],

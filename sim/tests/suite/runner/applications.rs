@@ -63,9 +63,10 @@ fn produce(to: &str, value: &str) -> Value {
 
 /// Returns how many records the consumer or the share consumer has received.
 fn received(clients: &Value) -> u64 {
-    let shared = clients["share_groups"].as_array().into_iter().flatten();
-    clients["different_records_read"].as_u64().unwrap()
-        + shared.filter_map(|it| it["accepted"].as_u64()).sum::<u64>()
+    let partitions = clients["share_groups"].as_array().into_iter().flatten();
+    let shared = partitions.flat_map(|partition| partition["records"].as_array().unwrap());
+    let accepted = shared.filter(|records| records["fate"] == "accepted").count();
+    clients["different_records_read"].as_u64().unwrap() + accepted as u64
 }
 
 #[test]
