@@ -4,6 +4,7 @@ use super::rebalance_event::RebalanceEvent;
 use super::share::AcknowledgeType;
 use super::topic_pattern::TopicPattern;
 use crate::command::{ClientError, CommitError, StartAt};
+use crate::error::ErrorCode;
 use crate::ids::{Offset, Topic, TopicPartition};
 use crate::log::records::Record;
 use crate::messages::list_offsets::OffsetQuery;
@@ -101,6 +102,12 @@ pub enum Thrown {
     Client(ClientError),
     /// An offset commit has failed.
     Commit(CommitError),
+    /// `RetriableCommitFailedException`: an asynchronous commit has failed, and another may succeed.
+    RetriableCommit(CommitError),
+    /// `KafkaException`: the consumer has no exception of its own for this error.
+    Unexpected(ErrorCode),
+    /// The rebalance listener has thrown.
+    Listener,
     /// `IllegalStateException`, with its reason.
     IllegalState(&'static str),
     /// `InvalidGroupIdException`: the call needs a `group.id`.

@@ -1,5 +1,6 @@
 //! The consumer of a test's own code.
 
+use super::callbacks::Callbacks;
 use super::handle::{Client, Pending, names_of, offset, offsets, partition, partitions, returned, timeout};
 use super::{ApplicationResult, ClientBuilder, ConsumerRecord, Error, ErrorKind};
 use kafka::command::StartAt;
@@ -42,7 +43,11 @@ type Listener =
 /// ```
 pub struct Consumer {
     client: Rc<Client>,
-    group: Option<String>,
+    /// What `group_metadata` returns outside the group. It is `None` without a `group.id`.
+    outsider: Option<GroupMetadata>,
+    /// Whether `close` runs the callbacks. A classic consumer runs them only for its auto-commit.
+    runs_callbacks_in_close: bool,
+    callbacks: Callbacks,
     listener: RefCell<Option<Listener>>,
     /// The calls whose futures were dropped, oldest first. The next call completes them.
     abandoned: RefCell<VecDeque<Pending<Returned>>>,
@@ -129,10 +134,19 @@ impl ClientBuilder<Consumer> {
     /// # Errors
     /// If Kafka's consumer would refuse the settings.
     pub fn create(self) -> Result<Consumer, Error> {
-        let group = self.setting("group.id");
+        let is = |setting, value: &str| {
+            self.setting(setting).is_some_and(|it| it.trim().eq_ignore_ascii_case(value))
+        };
+        let runs_callbacks_in_close = is("group.protocol", "consumer") || !is("enable.auto.commit", "false");
+        let outsider = self.setting("group.id").map(|group| GroupMetadata {
+            group_instance_id: self.setting("group.instance.id"),
+            ..GroupMetadata::new(&group)
+        });
         Ok(Consumer {
             client: self.start()?,
-            group,
+            outsider,
+            runs_callbacks_in_close,
+            callbacks: Callbacks::default(),
             listener: RefCell::new(None),
             abandoned: RefCell::default(),
         })
@@ -158,12 +172,19 @@ impl Consumer {
 
     /// Subscribes to all topics whose names match a regular expression.
     pub async fn subscribe_to_pattern(&self, pattern: &str) -> Result<(), Error> {
+        if pattern.is_empty() {
+            return self
+                .call(Err(Error::new(ErrorKind::IllegalArgument, "the pattern is empty")))
+                .await
+                .map(drop);
+        }
         let subscription = Subscription { pattern: Some(pattern.to_owned()), ..Subscription::default() };
         self.call(Ok(Method::Subscribe(subscription))).await.map(drop)
     }
 
     /// Like [`Consumer::subscribe`], with a rebalance listener. It runs inside `poll`, `unsubscribe` and `close`, and
-    /// may call the consumer. If it returns an error, so does the call that has invoked it.
+    /// may call the consumer. From Kafka 2.4 on, if it returns an error, so does the call that has invoked it. After an
+    /// error for [`Rebalance::Assigned`], each `poll` invokes it again, without partitions, until it succeeds.
     ///
     /// ```
     /// use std::time::Duration;
@@ -223,13 +244,10 @@ impl Consumer {
     /// Returns the member's identity for [`super::Producer::send_offsets_to_transaction`].
     ///
     /// # Errors
-    /// If the consumer has no `group.id`.
+    /// If the consumer has no `group.id`, or is closed.
     pub fn group_metadata(&self) -> Result<GroupMetadata, Error> {
-        let Some(member) = &self.client.membership.borrow().member else {
-            let without_group =
-                || Error::new(ErrorKind::InvalidGroupId, "InvalidGroupIdException: there is no `group.id`");
-            return self.group.as_deref().map(GroupMetadata::new).ok_or_else(without_group);
-        };
+        let outsider = self.check_group()?;
+        let Some(member) = &self.client.membership.borrow().member else { return Ok(outsider.clone()) };
         Ok(GroupMetadata {
             group_id: member.group.to_string(),
             generation_id: member.generation,
@@ -238,15 +256,28 @@ impl Consumer {
         })
     }
 
+    /// Checks that the consumer is open and has a group.
+    fn check_group(&self) -> Result<&GroupMetadata, Error> {
+        if self.client.is_closed.get() {
+            return Err(Error::new(
+                ErrorKind::IllegalState,
+                format!("IllegalStateException: {self} is closed"),
+            ));
+        }
+        let without_group =
+            || Error::new(ErrorKind::InvalidGroupId, "InvalidGroupIdException: there is no `group.id`");
+        self.outsider.as_ref().ok_or_else(without_group)
+    }
+
     /// Returns the next records as soon as there are any, and none after the timeout. If the future is dropped, as in a
     /// `select!`, the next awaited call first waits for this one, and moves back before any records that it has read.
     pub async fn poll(&self, longest_wait: Duration) -> Result<Vec<ConsumerRecord>, Error> {
-        self.call(Ok(poll_within(longest_wait))).await.map(records_in)
+        self.call_with_callbacks(Ok(poll_within(longest_wait))).await.map(records_in)
     }
 
     /// Commits the consumer's positions, and waits for the result.
     pub async fn commit_sync(&self) -> Result<(), Error> {
-        self.call(Ok(Method::CommitSync)).await.map(drop)
+        self.call_with_callbacks(Ok(Method::CommitSync)).await.map(drop)
     }
 
     /// Commits these offsets, and waits for the result. Each is the offset of the next record to read.
@@ -254,11 +285,12 @@ impl Consumer {
         &self,
         next_offsets: impl IntoIterator<Item = (P, i64)>,
     ) -> Result<(), Error> {
-        self.call(offsets(next_offsets).map(Method::CommitOffsetsSync)).await.map(drop)
+        self.call_with_callbacks(offsets(next_offsets).map(Method::CommitOffsetsSync)).await.map(drop)
     }
 
     /// Commits the consumer's positions without retries, whether or not the result is awaited.
     pub fn commit_async(&self) -> Pending<()> {
+        self.callbacks.run();
         self.client.call(Ok(Method::CommitAsync), drop)
     }
 
@@ -267,7 +299,36 @@ impl Consumer {
         &self,
         next_offsets: impl IntoIterator<Item = (P, i64)>,
     ) -> Pending<()> {
+        self.callbacks.run();
         self.client.call(offsets(next_offsets).map(Method::CommitOffsetsAsync), drop)
+    }
+
+    /// Like [`Consumer::commit_async`], with an `OffsetCommitCallback`. It runs inside a later `poll` or commit. `close`
+    /// runs it too, unless the consumer is a classic one without `enable.auto.commit`.
+    ///
+    /// # Errors
+    /// If the consumer has no `group.id`, or is closed.
+    pub fn commit_async_with_callback(
+        &self,
+        callback: impl FnOnce(Result<(), Error>) + 'static,
+    ) -> Result<(), Error> {
+        self.check_group()?;
+        self.callbacks.add(self.commit_async(), Box::new(callback));
+        Ok(())
+    }
+
+    /// Like [`Consumer::commit_async_with_callback`], for these offsets.
+    ///
+    /// # Errors
+    /// If the consumer has no `group.id`, or is closed.
+    pub fn commit_offsets_async_with_callback<P: AsRef<str>>(
+        &self,
+        next_offsets: impl IntoIterator<Item = (P, i64)>,
+        callback: impl FnOnce(Result<(), Error>) + 'static,
+    ) -> Result<(), Error> {
+        self.check_group()?;
+        self.callbacks.add(self.commit_offsets_async(next_offsets), Box::new(callback));
+        Ok(())
     }
 
     /// Returns the group's committed offsets. A partition without one is left out.
@@ -358,7 +419,8 @@ impl Consumer {
         self.call(partitions(all).map(Method::Resume)).await.map(drop)
     }
 
-    /// Commits the positions if `enable.auto.commit` is set, leaves the group, and ends the consumer.
+    /// Commits the positions if `enable.auto.commit` is set, invokes the listener, leaves the group, and ends the
+    /// consumer.
     pub async fn close(&self) -> Result<(), Error> {
         if self.client.is_closed.get() {
             return Ok(());
@@ -366,7 +428,17 @@ impl Consumer {
         // The listener may still call the consumer during `close`.
         let result = self.call(Ok(Method::Close)).await;
         self.client.is_closed.set(true);
+        if self.runs_callbacks_in_close {
+            self.callbacks.run();
+        }
         result.map(drop)
+    }
+
+    async fn call_with_callbacks(&self, method: Result<Method, Error>) -> Result<Returned, Error> {
+        self.callbacks.run();
+        let result = self.call(method).await;
+        self.callbacks.run();
+        result
     }
 
     async fn call(&self, method: Result<Method, Error>) -> Result<Returned, Error> {
@@ -394,7 +466,10 @@ impl Consumer {
             let result = call.await;
             let Ok(Returned::Listener(event)) = result else {
                 unfinished.stage = Stage::Ended;
-                return first_error.map_or(result, |error| Err(error_of_listener(error)));
+                return result.map_err(|thrown| match first_error {
+                    Some(error) if thrown.is_of_listener() => error_of_listener(error),
+                    _ => thrown,
+                });
             };
             unfinished.stage = Stage::InListener;
             let listener =

@@ -15,9 +15,19 @@ use std::fmt;
 pub struct Error {
     kind: ErrorKind,
     code: Option<&'static str>,
+    class: String,
     message: String,
-    /// Whether the state of the producer's transaction does not allow the call.
-    is_misuse_of_transactions: bool,
+    origin: Origin,
+}
+
+/// The causes of an error for which the library has more to do than to return it.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Origin {
+    /// The state of the producer's transaction does not allow the call.
+    MisuseOfTransactions,
+    /// The rebalance listener has returned an error.
+    Listener,
+    Other,
 }
 
 /// The exceptions that an application usually tells apart. Each has the name of its Java class, without `Exception`.
@@ -80,12 +90,32 @@ impl Error {
         self.code
     }
 
+    /// Returns the class of Java's exception, such as `SaslAuthenticationException`. For a full buffer it is the
+    /// superclass `TimeoutException`.
+    pub fn class(&self) -> &str {
+        &self.class
+    }
+
     pub(in crate::library) fn new(kind: ErrorKind, message: impl Into<String>) -> Error {
-        Error { kind, code: None, message: message.into(), is_misuse_of_transactions: false }
+        let class = match kind {
+            ErrorKind::Other => "KafkaException".to_owned(),
+            named => format!("{named:?}Exception"),
+        };
+        Error { kind, code: None, class, message: message.into(), origin: Origin::Other }
+    }
+
+    pub(super) fn is_of_listener(&self) -> bool {
+        self.origin == Origin::Listener
+    }
+
+    /// Returns the plain `KafkaException` of a client that has no exception of its own for an error.
+    fn unexpected(error: ErrorCode, era: &Era) -> Error {
+        let message = format!("KafkaException: unexpected error {}", error.name(era));
+        Error { code: Some(error.newest_name()), ..Error::new(ErrorKind::Other, message) }
     }
 
     pub(in crate::library) fn is_misuse_of_transactions(&self) -> bool {
-        self.is_misuse_of_transactions
+        self.origin == Origin::MisuseOfTransactions
     }
 
     pub(in crate::library) fn of_problem(kind: ErrorKind, problem: &Problem) -> Error {
@@ -101,8 +131,8 @@ impl Error {
             Failure::Thrown(thrown) => Error::of_thrown(thrown, era),
             Failure::Refused(refusal) => {
                 let code = refusal.newest_name();
-                let kind = kind_of(refusal.error);
-                Error { code: Some(code), ..Error::new(kind, format!("{code}: {}", refusal.message)) }
+                let message = format!("{code}: {}", refusal.message);
+                Error { code: Some(code), message, ..Error::of_code(refusal.error, era) }
             }
         }
     }
@@ -111,14 +141,23 @@ impl Error {
         // Up to Kafka 2.6, this code always meant that the producer was fenced.
         let is_fenced = error == ErrorCode::INVALID_PRODUCER_EPOCH && exceptions::means_fenced(era);
         let kind = if is_fenced { ErrorKind::ProducerFenced } else { kind_of(error) };
-        let message = exceptions::class(ClientError::Kafka(error), era);
-        Error { code: Some(error.newest_name()), ..Error::new(kind, message) }
+        let class = exceptions::class(ClientError::Kafka(error), era);
+        Error { code: Some(error.newest_name()), class: class.clone(), ..Error::new(kind, class) }
     }
 
     fn of_thrown(thrown: Thrown, era: &Era) -> Error {
         match thrown {
             Thrown::Client(error) => Error::of_client(error, era),
             Thrown::Commit(error) => Error::of_commit(error, era),
+            Thrown::RetriableCommit(error) => {
+                let (class, cause) = ("RetriableCommitFailedException", Error::of_commit(error, era));
+                Error { class: class.to_owned(), message: format!("{class}: {cause}"), ..cause }
+            }
+            Thrown::Unexpected(error) => Error::unexpected(error, era),
+            Thrown::Listener => Error {
+                origin: Origin::Listener,
+                ..Error::new(ErrorKind::Other, "KafkaException: the rebalance listener has failed")
+            },
             Thrown::IllegalState(why) => {
                 Error::new(ErrorKind::IllegalState, format!("IllegalStateException: {why}"))
             }
@@ -149,7 +188,7 @@ impl Error {
             ClientError::Disconnected => Error::new(ErrorKind::Network, class),
             ClientError::TransactionAborted => Error::new(ErrorKind::TransactionAborted, class),
             ClientError::IllegalState => Error {
-                is_misuse_of_transactions: true,
+                origin: Origin::MisuseOfTransactions,
                 ..Error::new(
                     ErrorKind::IllegalState,
                     format!(
@@ -170,8 +209,12 @@ impl Error {
 
     fn of_commit(error: CommitError, era: &Era) -> Error {
         match error {
-            CommitError::Kafka(error) => Error::of_code(error, era),
-            CommitError::Disconnected => Error::new(ErrorKind::Network, "DisconnectException"),
+            CommitError::Kafka(error) if is_expected_in_commit(error) => Error::of_code(error, era),
+            CommitError::Kafka(error) => Error::unexpected(error, era),
+            CommitError::Disconnected => {
+                let class = "DisconnectException";
+                Error { class: class.to_owned(), ..Error::new(ErrorKind::Network, class) }
+            }
             CommitError::Failed => Error::new(ErrorKind::CommitFailed, error.name(era)),
             CommitError::RebalanceInProgress => Error::new(ErrorKind::RebalanceInProgress, error.name(era)),
             CommitError::TimedOut => Error::new(ErrorKind::Timeout, error.name(era)),
@@ -188,13 +231,26 @@ impl Error {
         ];
         match self.code {
             Some(code) if of_former_member.iter().any(|error| error.newest_name() == code) => Error {
-                kind: ErrorKind::CommitFailed,
-                message: format!("CommitFailedException: {code}"),
-                ..self
+                code: Some(code),
+                ..Error::new(ErrorKind::CommitFailed, format!("CommitFailedException: {code}"))
             },
             _ => self,
         }
     }
+}
+
+/// Returns whether a commit throws an error's own exception, and not a plain `KafkaException`.
+fn is_expected_in_commit(error: ErrorCode) -> bool {
+    const FATAL: [ErrorCode; 7] = [
+        ErrorCode::GROUP_AUTHORIZATION_FAILED,
+        ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+        ErrorCode::OFFSET_METADATA_TOO_LARGE,
+        ErrorCode::INVALID_COMMIT_OFFSET_SIZE,
+        ErrorCode::FENCED_INSTANCE_ID,
+        ErrorCode::SASL_AUTHENTICATION_FAILED,
+        ErrorCode::UNSUPPORTED_VERSION,
+    ];
+    error.is_retriable() || FATAL.contains(&error)
 }
 
 fn kind_of(error: ErrorCode) -> ErrorKind {

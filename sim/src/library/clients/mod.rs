@@ -27,6 +27,7 @@
 //! Left out: the metadata of a committed offset, `wakeup`, and timeouts for single calls other than `poll`.
 
 mod admin;
+mod callbacks;
 mod consumer;
 mod error;
 mod factory;
