@@ -4,7 +4,7 @@ use super::error::Error;
 use super::handle::{Client, timeout};
 use super::process::Process;
 use super::{Admin, Consumer, Producer, ShareConsumer};
-use kafka::time::Time;
+use kafka::time::{Micros, Time};
 use simulator::language::check::given::{self, of_all_clients};
 use simulator::language::grammar::step::calls::{NewClient, OwnKind};
 use simulator::language::grammar::step::share::REFUSED_SETTINGS;
@@ -69,12 +69,15 @@ impl Kafka {
         Duration::from_micros(self.0.environment.now.get().0)
     }
 
-    /// Waits in virtual time, counted from this call. It stands for any work that takes time, such as a query.
+    /// Waits in virtual time, counted from this call, or from the return of an earlier `send` that blocks. It stands
+    /// for any work that takes time, such as a query.
     pub fn sleep(&self, duration: Duration) -> impl Future<Output = ()> + Unpin + use<> {
         let number = self.0.timers_started.get();
         self.0.timers_started.set(number + 1);
-        let end = self.0.environment.now.get() + timeout(duration).0;
-        Sleep { process: Rc::clone(&self.0), key: (end, number), has_yielded: false }
+        let duration = timeout(duration).0;
+        let key = (self.0.environment.now.get() + duration, number);
+        let behind_send = self.0.has_send_ahead().then_some(duration);
+        Sleep { process: Rc::clone(&self.0), key, behind_send, has_yielded: false }
     }
 
     /// Returns whether the test has asked this application to end, with [`crate::Cluster::shutdown`]. The application
@@ -94,6 +97,8 @@ struct Sleep {
     process: Rc<Process>,
     /// The key in [`Process::timers`].
     key: (Time, u64),
+    /// The duration, until the calls of `send` before this sleep have returned.
+    behind_send: Option<Micros>,
     /// Even a sleep without duration lets the other applications run.
     has_yielded: bool,
 }
@@ -102,6 +107,14 @@ impl Future for Sleep {
     type Output = ();
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
+        if let Some(duration) = self.behind_send {
+            if self.process.has_send_ahead() {
+                self.process.behind_send.borrow_mut().push(context.waker().clone());
+                return Poll::Pending;
+            }
+            self.key.0 = self.key.0.max(self.process.resumed_at.get() + duration);
+            self.behind_send = None;
+        }
         let (end, _) = self.key;
         if self.has_yielded && end <= self.process.environment.now.get() {
             return Poll::Ready(());

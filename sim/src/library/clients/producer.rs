@@ -43,6 +43,9 @@ impl ClientBuilder<Producer> {
 impl Producer {
     /// Gives a record to the producer. It is sent whether or not its result is awaited. If the result is dropped, an
     /// exception that Java's `send` throws at once, such as that for a closed producer, fails the test.
+    ///
+    /// While the producer lacks the topic's metadata or `buffer.memory`, Java's `send` blocks for up to `max.block.ms`.
+    /// For that time the application is held at its next `await`, and its calls on other clients wait.
     pub fn send(&self, record: ProducerRecord) -> Pending<RecordMetadata> {
         let method = record.into_sent().map(|record| Method::Send(Box::new(record)));
         self.0.call(method, |value| match value {
@@ -55,6 +58,9 @@ impl Producer {
 
     /// Waits until each earlier `send` has succeeded or failed.
     pub async fn flush(&self) -> Result<(), Error> {
+        if self.0.is_closed.get() {
+            return Ok(());
+        }
         self.call(Method::Flush).await
     }
 

@@ -130,9 +130,12 @@ impl Cluster<'_> {
         let signal = Signal::new("the future of `block_on`".to_owned());
         let mut future = pin!(future);
         let deadline = self.run.view().world.now() + LONGEST_BLOCK;
+        let can_go_on = || signal.is_raised() && !executor.body.is_held();
         let mut polls_at_once = 0;
         loop {
-            let polled = match signal.poll(future.as_mut()) {
+            let polled =
+                if executor.body.is_held() { Ok(Poll::Pending) } else { signal.poll(future.as_mut()) };
+            let polled = match polled {
                 Ok(polled) => polled,
                 Err(message) => fail(&message),
             };
@@ -140,7 +143,7 @@ impl Cluster<'_> {
             if let Poll::Ready(value) = polled {
                 return value;
             }
-            if signal.is_raised() {
+            if can_go_on() {
                 polls_at_once += 1;
                 if polls_at_once > MOST_POLLS {
                     fail(&endless_loop("the future of `block_on`"));
@@ -157,7 +160,7 @@ impl Cluster<'_> {
                 );
             }
             let now = self.run.view().world.now();
-            if now >= deadline || !self.wait(deadline.since(now), &mut |_| signal.is_raised()) {
+            if now >= deadline || !self.wait(deadline.since(now), &mut |_| can_go_on()) {
                 fail(&format!(
                     "the future of `block_on` has not ended within {} of virtual time",
                     Span(LONGEST_BLOCK)

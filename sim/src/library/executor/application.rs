@@ -137,9 +137,9 @@ impl Application {
         }
     }
 
-    /// Returns whether the application is paused, or is about to be hit by a fault.
+    /// Returns whether the application is paused, is inside `send`, or is about to be hit by a fault.
     pub(super) fn is_frozen(&self) -> bool {
-        self.is_paused || self.watch.has_stopped()
+        self.is_paused || self.process.is_held() || self.watch.has_stopped()
     }
 
     /// Returns whether the function has returned, and the process has made its last calls.
@@ -159,7 +159,11 @@ impl Application {
     }
 
     pub(super) fn next_timer(&self) -> Option<Time> {
-        if self.is_running() { self.process.next_timer() } else { self.restarts_at }
+        if self.is_running() {
+            self.process.next_check_of_send().or_else(|| self.process.next_timer())
+        } else {
+            self.restarts_at
+        }
     }
 
     pub(super) fn wake_if_due(&mut self, now: Time) {

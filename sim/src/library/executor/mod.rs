@@ -13,7 +13,7 @@ pub(super) mod signal;
 pub(super) use application::{Application, Purpose, Task};
 
 use super::clients::handle::Client;
-use super::clients::process::{Environment, Process, Reply, Request};
+use super::clients::process::{Environment, OpenSend, Process, Reply, Request};
 use super::clients::{Error, ErrorKind};
 use kafka::common::calls::CallNumber;
 use kafka::time::{Micros, Time};
@@ -97,8 +97,10 @@ impl Callers for Executor {
         self.environment.now.set(now);
         let mut state = self.state();
         state.deliver_results(turn);
+        self.body.check_send(|producer| turn.is_blocked_in_send(producer));
         self.body.fire_timers();
         for application in &mut state.applications {
+            application.process.check_send(|producer| turn.is_blocked_in_send(producer));
             application.wake_if_due(now);
         }
         state.refresh_memberships(&self.environment, turn);
@@ -108,7 +110,7 @@ impl Callers for Executor {
             return None;
         }
         let timers = state.applications.iter().filter_map(Application::next_timer);
-        timers.chain(self.body.next_timer()).min()
+        timers.chain(self.body.next_check_of_send()).chain(self.body.next_timer()).min()
     }
 }
 
@@ -121,6 +123,7 @@ impl ExecutorState {
     /// Returns whether a call or a timer will wake the code of a process.
     pub fn will_wake(&self, process: &Rc<Process>) -> bool {
         process.next_timer().is_some()
+            || process.is_held()
             || !process.requests.borrow().is_empty()
             || self.open_calls.values().any(|call| Rc::ptr_eq(&call.process, process))
     }
@@ -245,8 +248,8 @@ impl ExecutorState {
     /// Makes the calls that a process has queued, up to one before which a fault stops its application.
     fn make_calls(&mut self, process: &Rc<Process>, application: Option<usize>, turn: &mut Turn<'_, '_>) {
         while self.trouble.is_none() {
-            if process.requests.borrow().is_empty() {
-                return;
+            if !process.can_make_call() {
+                return process.begin_sleeps();
             }
             if let Err(problem) = turn.check_limit() {
                 return self.fail(Error::of_problem(ErrorKind::Other, &problem).to_string());
@@ -268,6 +271,10 @@ impl ExecutorState {
                 turn.call(&by, method)
                     .map_err(|problem| Error::of_problem(ErrorKind::IllegalArgument, &problem))
             });
+            if kind == CallKind::Send && made.is_ok() {
+                let (producer, called_at) = (by.clone(), process.environment.now.get());
+                process.open_send.replace(Some(OpenSend { producer, called_at, has_blocked: false }));
+            }
             match (made, reply) {
                 (Ok(number), reply) if has_result => {
                     let process = Rc::clone(process);

@@ -16,6 +16,7 @@ use crate::runner::Runner;
 use crate::runner::own_clients::Outcome;
 use kafka::collections::SortedMap;
 use kafka::common::calls::CallNumber;
+use kafka::consumer::membership::MemberState;
 use kafka::ids::TopicPartition;
 use kafka::messages::txn_offset_commit::ConsumerGroupMetadata;
 use kafka::time::Time;
@@ -56,6 +57,11 @@ pub struct Applications {
 impl Calling {
     pub fn on_result(&mut self, number: CallNumber, outcome: Outcome, now: Time) {
         self.results.push((number, outcome));
+        self.wake(now);
+    }
+
+    /// Gives the callers a turn as soon as possible.
+    pub fn wake(&mut self, now: Time) {
         self.turn_at = self.turn_at.min(now + INSTANT);
     }
 }
@@ -99,11 +105,23 @@ impl Turn<'_, '_> {
             return Membership::default();
         };
         let assigned = process.assigned();
+        let member = self.runner.to_commit(node).map(|(metadata, _)| metadata);
+        // Unlike the classic consumer, this one has no member id before it has joined, and none after it has left.
+        let is_outside = process.config().group.has_consumer_protocol
+            && (member.as_ref().is_some_and(|member| member.generation < 0)
+                || process.member().is_none_or(|member| {
+                    matches!(member.membership.member_state(), None | Some(MemberState::Unsubscribed))
+                }));
         Membership {
-            member: self.runner.to_commit(node).map(|(metadata, _)| metadata),
+            member: member.filter(|_| !is_outside),
             assignment: assigned.iter().map(|it| it.partition).collect(),
             paused: assigned.iter().filter(|it| it.is_paused).map(|it| it.partition).collect(),
         }
+    }
+
+    /// Returns whether a `send` of a producer waits for metadata or memory. Its return brings another turn.
+    pub fn is_blocked_in_send(&self, producer: &str) -> bool {
+        self.runner.world.nodes.find(producer).is_some_and(|node| self.runner.is_blocked_in_send(node))
     }
 
     /// Checks that the run can take another call.

@@ -66,6 +66,8 @@ struct OpenCalls {
     sends: SortedMap<SendId, CallNumber>,
     transactional: VecDeque<(TransactionCall, CallNumber)>,
     flushes: Vec<CallNumber>,
+    /// Whether a `send` was blocked after the producer's last event.
+    was_blocked: bool,
     /// A producer's call of `close`, which returns when the process has ended.
     close: Option<CallNumber>,
     /// The call that a consumer is executing, and the calls that wait for its end.
@@ -150,6 +152,10 @@ impl Runner<'_> {
         }
     }
 
+    pub(super) fn is_blocked_in_send(&self, node: NodeId) -> bool {
+        matches!(&*self.world.nodes.slot(node).process, Process::Producer(producer) if producer.is_blocked())
+    }
+
     /// Finds the results that the latest event has brought.
     pub(super) fn collect_results(&mut self) {
         let node = self.world.kernel.node;
@@ -163,7 +169,14 @@ impl Runner<'_> {
                 }
             }
         }
-        let Some(open) = own.clients.get_mut(&node) else { return };
+        let is_blocked = self.is_blocked_in_send(node);
+        let Some(open) = self.own_clients.clients.get_mut(&node) else { return };
+        if std::mem::replace(&mut open.was_blocked, is_blocked)
+            && !is_blocked
+            && let Some(callers) = &mut self.callers
+        {
+            callers.wake(self.world.now());
+        }
         let deliveries = self.world.deliveries().iter();
         let mut results: Vec<_> = deliveries.filter_map(|(_, delivery)| open.result_in(delivery)).collect();
         results.extend(open.take_finished_flushes().into_iter().map(|number| (number, Ok(NOTHING))));
