@@ -350,7 +350,7 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
         return true;
     }
 
-    private void onProcessed(ConsumerRecord<?, ?> record) {
+    private void onProcessed(ConsumerRecord<?, ?> record) throws ReflectiveOperationException, InterruptedException {
         Object key = record.key() == null ? record.value() : record.key();
         report(about("processed", record).put("key", name((byte[]) key)));
         if (transform != null) {

@@ -15,7 +15,10 @@ import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
-/** An application with one thread that sends records and makes the calls of transactions. */
+/**
+ * An application with one thread that sends records and makes the calls of transactions. While a call blocks, the later
+ * commands wait, and then follow at once.
+ */
 final class ProducerDriver extends Driver {
     private KafkaProducer<byte[], byte[]> producer;
 
@@ -31,6 +34,7 @@ final class ProducerDriver extends Driver {
                         send(record, command);
                     }
                 }
+                case "confirm_return" -> report(event("returned").put("id", command.get("id").asLong()));
                 case "call" -> transact(command);
                 case "flush" -> producer.flush();
                 case "close" -> {

@@ -30,11 +30,13 @@ final class Transform {
         return Driver.event("uses").put("method", method);
     }
 
-    void send(ConsumerRecord<?, ?> record) {
+    /** Returns when the producer's {@code send} has, which may block for metadata or memory. */
+    void send(ConsumerRecord<?, ?> record) throws ReflectiveOperationException, InterruptedException {
         String name = Driver.name((byte[]) record.value());
         String value = name == null ? record.partition() + "#" + record.offset() : name;
         String key = record.key() == null ? null : new String((byte[]) record.key(), StandardCharsets.UTF_8);
         Driver.report(usage("send").put("key", key).put("value", value + "'"));
+        results.next();
     }
 
     /** Makes a call without arguments, which Trial repeats while it times out. */

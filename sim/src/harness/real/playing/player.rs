@@ -162,6 +162,8 @@ pub(super) struct Transformer {
 pub(super) enum Awaits {
     /// A transactional call, with the id of its command.
     Call(CallWord, u64),
+    /// The return of a `send()`, with the id of the command that follows it.
+    Send(u64),
     Flush,
 }
 

@@ -84,6 +84,9 @@ impl Player<'_> {
     /// Continues what a consumer has asked of its producer. Returns the name of a `Transform.Outcome` when that is
     /// over.
     fn outcome_of_usage(&mut self, own: &mut Transformer) -> Option<&'static str> {
+        if let Awaits::Send(id) = own.awaits? {
+            return self.cluster.clients.returned.remove(&id).map(|_| "DONE");
+        }
         let clients = &self.cluster.clients;
         let Awaits::Call(call, id) = own.awaits? else {
             let mut unflushed =
@@ -118,7 +121,7 @@ impl Player<'_> {
                     ..self.source(own.producer, [own.to].into())
                 };
                 source.take_turn(&mut self.cluster, &mut self.generator);
-                return None;
+                return Some(Awaits::Send(self.begin_command(own.producer, json!({ "do": "confirm_return" }))));
             }
             Usage::Flush => {
                 self.cluster.command(own.producer, &json!({ "do": "flush" }));
