@@ -51,6 +51,19 @@ final class Behaviour {
         return keys.path("after_exception").asText("close");
     }
 
+    /** Reacts to an exception of {@code poll}, and returns whether the application polls again. */
+    boolean survives(RuntimeException error) {
+        String reaction = afterException();
+        if (!reaction.equals("close") && !reaction.equals("restart")) {
+            return true;
+        }
+        Driver.report(Driver.event("uncaught").put("exception", error.getClass().getSimpleName()));
+        if (reaction.equals("restart")) {
+            Driver.die();
+        }
+        return false;
+    }
+
     boolean commitsLastRecord() {
         return keys.path("commits_last_record").asBoolean();
     }

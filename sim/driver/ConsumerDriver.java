@@ -143,6 +143,7 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
         }
         consumer = null;
         forgetPartitions();
+        report(event("ended"));
     }
 
     private void forgetPartitions() {
@@ -365,6 +366,9 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
             seekBack(unprocessed);
             return false;
         }
+        if (reaction.equals("restart")) {
+            die();
+        }
         mustClose |= reaction.equals("close");
         return reaction.equals("retry") || reaction.equals("skip-record");
     }
@@ -399,12 +403,15 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
         } catch (KafkaException | IllegalStateException | IllegalArgumentException error) {
             isInPoll = false;
             error.printStackTrace();
-            // An exception ends the loop of a group member, unless a `seek` can correct its cause.
-            boolean closes = behaviour.afterException().equals("close");
-            if (isSubscribed && closes && !(error instanceof InvalidOffsetException)) {
+            // A later `seek` of the scenario can correct an invalid offset.
+            if (error instanceof InvalidOffsetException || behaviour.survives(error)) {
+                work(Duration.ofMillis(100));
+            } else if (isSubscribed) {
                 mustClose = true;
             } else {
-                work(Duration.ofMillis(100));
+                // The consumer keeps its positions for a `poll_again` step.
+                polls = false;
+                report(event("ended"));
             }
             return ConsumerRecords.empty();
         } finally {

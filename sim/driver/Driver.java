@@ -96,6 +96,12 @@ abstract class Driver {
         Runtime.getRuntime().halt(0);
     }
 
+    /** Ends the process without closing its client. Trial starts it again. */
+    static void die() {
+        report(event("dies"));
+        Runtime.getRuntime().halt(0);
+    }
+
     static ObjectNode event(String name) {
         return JSON.createObjectNode().put("event", name);
     }

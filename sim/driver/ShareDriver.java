@@ -22,6 +22,8 @@ final class ShareDriver extends Driver {
     private KafkaShareConsumer<byte[], byte[]> consumer;
     /** The last command that has subscribed, which also describes the application. */
     private JsonNode behaviour;
+    /** Of the keys of {@code application}, only {@code after_exception} applies to a share consumer. */
+    private final Behaviour reactions = new Behaviour();
 
     @Override
     void run(Properties settings) throws Exception {
@@ -36,7 +38,11 @@ final class ShareDriver extends Driver {
                 pollAndProcess(isExplicit);
             } catch (KafkaException error) {
                 error.printStackTrace();
-                close();
+                if (reactions.survives(error)) {
+                    TimeUnit.NANOSECONDS.sleep(POLL_TIMEOUT.toNanos());
+                } else {
+                    close();
+                }
             }
         }
     }
@@ -52,6 +58,7 @@ final class ShareDriver extends Driver {
                 behaviour = command;
                 consumer.subscribe(texts(command.get("topics")));
             }
+            case "behave" -> reactions.change(command);
             case "close", "unsubscribe" -> close();
             default -> throw new IllegalArgumentException("a share consumer has no command " + command);
         }
@@ -61,6 +68,7 @@ final class ShareDriver extends Driver {
         if (consumer != null) {
             consumer.close();
             consumer = null;
+            report(event("ended"));
         }
     }
 
@@ -76,8 +84,7 @@ final class ShareDriver extends Driver {
             }
             unfinished.remove(record);
             if (texts(behaviour.get("dies_on")).contains(name(record.value()))) {
-                report(event("dies"));
-                Runtime.getRuntime().halt(0);
+                die();
             }
             if (isExplicit) {
                 consumer.acknowledge(record, typeOf(record));

@@ -25,6 +25,10 @@ const ELECTION_MARGIN: Micros = Micros(4_000_000);
 /// The failed sends of a workload may differ by half of the larger number, and by this many more.
 const FAILED_SENDS_MARGIN: u64 = 2;
 
+/// The endings of the exceptions whose class must agree. The Java consumer wraps most others in a `KafkaException`.
+const OWN_CLASSES: [&str; 3] =
+    ["AuthenticationException", "AuthorizationException", "FencedInstanceIdException"];
+
 #[derive(Serialize, PartialEq, Debug)]
 pub(crate) struct Row {
     pub subject: String,
@@ -179,6 +183,12 @@ impl Terms<'_> {
             // How often a client tries again depends on its random backoff.
             let cell = Cell::new(counted(*count, "login", "logins"), "some".to_owned());
             column.insert((Section::Damage, format!("refused for {user}")), cell);
+        }
+        for (consumer, exception) in &facts.uncaught {
+            let has_own_class = OWN_CLASSES.iter().any(|end| exception.ends_with(end));
+            let cell =
+                Cell::new(exception.clone(), if has_own_class { exception } else { "other" }.to_owned());
+            column.insert((Section::Damage, format!("{consumer} ended by")), cell);
         }
         self.add_reads(facts, &mut column);
         self.add_logs(facts, &mut column);

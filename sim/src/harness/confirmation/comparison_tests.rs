@@ -102,6 +102,21 @@ fn a_login_must_be_refused_on_both_sides() {
     );
 }
 
+#[test]
+fn the_exception_that_ends_an_application_must_agree() {
+    fn deny(facts: &mut Facts) {
+        let first = facts.uncaught.insert("consumer-1".to_owned(), "TopicAuthorizationException".to_owned());
+        assert_eq!(first.as_deref(), Some("SaslAuthenticationException"));
+    }
+    check(
+        "security/password-ends-poll-loop",
+        &[
+            (deny, &["consumer-1 ended by"]),
+            (|facts| facts.uncaught.clear(), &["consumer-1 ended by", "consumer-2 ended by"]),
+        ],
+    );
+}
+
 /// The summary of a run counts skipped and repeated records with code of its own, and must agree.
 #[test]
 fn skipped_and_repeated_records_are_those_of_the_summary() {

@@ -29,6 +29,8 @@ pub(crate) struct Facts {
     pub shares: SortedMap<(String, TopicPartition), SortedMap<Fate, u64>>,
     /// The nodes that were killed because their grace period had ended.
     pub killed_late: SortedSet<String>,
+    /// The class of the first exception from `poll` that has ended the application of each consumer.
+    pub uncaught: SortedMap<String, String>,
     /// The number of logins of each user that a broker has refused, if there were any.
     pub refused_logins: SortedMap<String, u64>,
     /// With KRaft, the longest time from the end of the active controller's process to the election of the next one.

@@ -5,16 +5,17 @@ use crate::harness::plan::Setup;
 use crate::harness::run_history::facts::{Facts, FinalLogs, LogRecord, Read, Tally};
 use crate::harness::run_history::failover::Failovers;
 use kafka::collections::{SortedMap, SortedSet};
-use kafka::command::Delivery;
+use kafka::command::{ClientError, Delivery};
 use kafka::consumer::membership::RebalanceEvent;
 use kafka::era::Era;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::Time;
-use simulator::base::nodes::Status;
+use simulator::base::nodes::{Process, Status};
 use simulator::history::accounts::audit::AuditedRecord;
 use simulator::history::accounts::ledger::Outcome;
 use simulator::history::accounts::share_fates::Fate;
 use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::exceptions;
 use simulator::language::grammar::step::Step;
 use simulator::language::syntax::problem::Problem;
 use simulator::runner::observe::ClusterView;
@@ -154,8 +155,24 @@ impl Simulation {
                 Delivery::Rebalanced(RebalanceEvent::Assigned(_)) => {
                     self.facts.consumers.entry(name()).or_default().assigned_at = Some(world.now());
                 }
+                Delivery::Rebalanced(RebalanceEvent::Refused(error)) => {
+                    let class = exceptions::class(ClientError::Kafka(*error), &world.nodes.slot(*node).era);
+                    self.note_exception(world, *node, &class);
+                }
+                Delivery::Rebalanced(RebalanceEvent::Threw(_)) => {
+                    self.note_exception(world, *node, "an exception in a rebalance");
+                }
                 _ => {}
             }
+        }
+    }
+
+    fn note_exception(&mut self, world: &World, node: NodeId, exception: &str) {
+        if matches!(&*world.nodes.slot(node).process, Process::Consumer(consumer) if consumer.has_ended()) {
+            self.facts
+                .uncaught
+                .entry(world.nodes.name(node).to_owned())
+                .or_insert_with(|| exception.to_owned());
         }
     }
 

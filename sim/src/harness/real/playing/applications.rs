@@ -7,6 +7,7 @@ use kafka::command::StartAt;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::Micros;
 use serde_json::{Map, Value, json};
+use simulator::language::grammar::cluster::ClientSpec;
 use simulator::language::grammar::condition::CallWord;
 use simulator::language::grammar::groups::CommitsWord;
 use simulator::language::grammar::step::share::RESTART_DELAY;
@@ -17,6 +18,7 @@ use simulator::language::grammar::words::{Many, Partition, Role, Span};
 use simulator::language::syntax::source::Path;
 use simulator::runner::record_styles::Style;
 use std::collections::VecDeque;
+use std::io;
 
 fn nanos(span: Span) -> u64 {
     span.0.0 * 1000
@@ -59,35 +61,47 @@ impl Player<'_> {
                     json!({ "do": "use_workers", "threads": threads, "pauses": client.spec.pauses }),
                 );
             }
-            if let Some(topics) = &client.spec.subscribe {
-                self.subscribe(node, json!({ "do": "subscribe", "topics": topics.0 }));
-            }
-            if let Some(partitions) = &client.spec.assign {
-                self.assign(node, partitions, client.spec.from);
-            }
+            self.read_as_declared(node, &client.spec);
         }
         Ok(())
     }
 
-    pub(super) fn restart_application(&mut self, node: NodeId) {
-        if let Some(application) = self.applications.get(&node) {
-            for command in
-                application.processing.iter().chain(&application.behaviours).chain(&application.subscription)
-            {
-                self.cluster.command(node, command);
-            }
+    fn read_as_declared(&mut self, consumer: NodeId, spec: &ClientSpec) {
+        if let Some(topics) = &spec.subscribe {
+            self.subscribe(consumer, json!({ "do": "subscribe", "topics": topics.0 }));
+        }
+        if let Some(partitions) = &spec.assign {
+            self.assign(consumer, partitions, spec.from);
         }
     }
 
-    /// Starts the share consumers again that a record has killed.
-    pub(super) fn restart_dead_consumers(&mut self) -> std::io::Result<()> {
+    /// Starts a process. A consumer reads what it has read before, or else what its entry in `clients` says.
+    pub(super) fn start_again(&mut self, node: NodeId) -> io::Result<()> {
+        self.cluster.start(node)?;
+        if let Some(own) = self.applications.get_mut(&node) {
+            own.subscription = own.subscription.take().or(own.closed_subscription.take());
+            let reading = own.subscription.as_ref().or(own.assignment.as_ref());
+            for command in own.processing.iter().chain(&own.behaviours).chain(reading) {
+                self.cluster.command(node, command);
+            }
+            if reading.is_none()
+                && self.cluster.layout.kind(node) == NodeKind::Consumer
+                && let Some(client) = self.ready.names.client(self.cluster.layout.name(node))
+            {
+                self.read_as_declared(node, &client.spec);
+            }
+        }
+        self.start_transforms_of(node)
+    }
+
+    /// Starts the consumers again whose process has ended by itself.
+    pub(super) fn restart_dead_consumers(&mut self) -> io::Result<()> {
         while let Some(&(node, died)) = self.cluster.clients.deaths.front()
             && died + RESTART_DELAY <= self.cluster.now()
         {
             self.cluster.clients.deaths.pop_front();
             if !self.cluster.is_running(node) {
-                self.cluster.start(node)?;
-                self.restart_application(node);
+                self.start_again(node)?;
             }
         }
         Ok(())
@@ -141,7 +155,17 @@ impl Player<'_> {
             Step::Application(application) => self.set_behaviour(application)?,
             Step::Transform(transform) => self.begin_transform(transform)?,
             Step::StopPolling(by) => self.tell(by, &json!({ "do": "poll", "polls": false }))?,
-            Step::PollAgain(by) => self.tell(by, &json!({ "do": "poll", "polls": true }))?,
+            Step::PollAgain(by) => {
+                for node in self.clients(by)? {
+                    // An application that has closed its consumer after an exception needs a new one.
+                    if self.cluster.clients.ended.remove(&node)
+                        && let Some(subscription) = self.application(node).subscription.clone()
+                    {
+                        self.subscribe(node, subscription);
+                    }
+                }
+                self.tell(by, &json!({ "do": "poll", "polls": true }))?;
+            }
             Step::PauseReading(which) => {
                 self.tell(&which.by, &json!({ "do": "pause", "partitions": which.of.0 }))?
             }
@@ -155,7 +179,10 @@ impl Player<'_> {
             }
             Step::Close(by) | Step::Unsubscribe(by) => {
                 for node in self.clients(by)? {
-                    self.application(node).subscription = None;
+                    let own = self.application(node);
+                    own.closed_subscription =
+                        own.subscription.take().filter(|_| matches!(step, Step::Close(_)));
+                    own.assignment = None;
                     self.cluster.command(node, &json!({ "do": step.verb() }));
                 }
             }
@@ -259,6 +286,7 @@ impl Player<'_> {
 
     fn subscribe(&mut self, consumer: NodeId, command: Value) {
         self.cluster.command(consumer, &command);
+        self.cluster.clients.ended.remove(&consumer);
         self.application(consumer).subscription = Some(command);
     }
 
@@ -273,6 +301,8 @@ impl Player<'_> {
             command["start"] = self.client_setting(consumer, "auto.offset.reset").unwrap_or("latest").into();
         }
         self.cluster.command(consumer, &command);
+        self.cluster.clients.ended.remove(&consumer);
+        self.application(consumer).assignment = Some(command);
     }
 
     fn position(&self, consumer: NodeId, start: StartAt) -> Value {

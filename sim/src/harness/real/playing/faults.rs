@@ -116,13 +116,22 @@ impl Player<'_> {
     }
 
     pub(super) fn restart(&mut self, node: NodeId) -> Result<(), Stop> {
+        self.end_closed_consumer(node);
         if self.cluster.is_running(node) {
             return Err(not_reached(format!("{} is still running", self.cluster.layout.name(node))));
         }
         self.grace_periods.remove(&node);
-        self.cluster.start(node)?;
-        self.restart_application(node);
-        self.start_transforms_of(node)
+        if let Some(own) = self.applications.get_mut(&node) {
+            own.assignment = None;
+        }
+        Ok(self.start_again(node)?)
+    }
+
+    /// Ends the process of a consumer whose application has ended, so that it can start again.
+    pub(super) fn end_closed_consumer(&mut self, node: NodeId) {
+        if self.cluster.clients.ended.contains(&node) {
+            self.cluster.signal(node, Signal::Kill);
+        }
     }
 
     /// Returns the directions between two sides, each as its sender and its receiver.

@@ -49,6 +49,9 @@ impl Player<'_> {
         let mut facts = Facts { ended, killed_late: self.killed_late.clone(), ..Facts::default() };
         facts.refused_logins = self.cluster.refused_logins.clone();
         facts.without_controller = self.cluster.failovers.longest(ended);
+        for (node, exception) in &self.cluster.clients.uncaught {
+            facts.uncaught.insert(self.cluster.layout.name(*node).to_owned(), exception.clone());
+        }
         let lost = self.lost_records();
         for (id, sent) in self.cluster.clients.sent.iter().enumerate() {
             // As in Trial's audit, the output of a `transform` counts as generated.

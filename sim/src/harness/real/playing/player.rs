@@ -136,6 +136,10 @@ pub(super) struct Application {
     /// The last commands that say how a consumer processes and what it reads. A restarted one gets them again.
     pub processing: Option<Value>,
     pub subscription: Option<Value>,
+    /// The subscription that a `close` step has ended. The next process has it again.
+    pub closed_subscription: Option<Value>,
+    /// The last `assign` of a consumer without a group. Only a process that has died by itself gets it again.
+    pub assignment: Option<Value>,
     /// The commands for its worker threads and for all its `application` steps.
     pub behaviours: Vec<Value>,
     /// The arguments for `sendOffsetsToTransaction` that a consumer had when it was last paused.

@@ -78,6 +78,7 @@ impl Player<'_> {
         release: Option<&str>,
         settings: &Table<Option<Setting>>,
     ) -> Result<(), Stop> {
+        self.end_closed_consumer(node);
         if !self.cluster.is_running(node) {
             self.cluster.launcher.deploy(
                 node,

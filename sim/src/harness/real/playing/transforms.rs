@@ -31,7 +31,7 @@ impl Player<'_> {
     }
 
     /// Starts the instances that have `node` from their beginning, if both of their clients run.
-    pub(super) fn start_transforms_of(&mut self, node: NodeId) -> Result<(), Stop> {
+    pub(super) fn start_transforms_of(&mut self, node: NodeId) -> std::io::Result<()> {
         for index in 0..self.transforms.len() {
             let Transformer { consumer, producer, from, .. } = self.transforms[index].clone();
             if ![consumer, producer].contains(&node)
@@ -121,7 +121,9 @@ impl Player<'_> {
                     ..self.source(own.producer, [own.to].into())
                 };
                 source.take_turn(&mut self.cluster, &mut self.generator);
-                return Some(Awaits::Send(self.begin_command(own.producer, json!({ "do": "confirm_return" }))));
+                return Some(Awaits::Send(
+                    self.begin_command(own.producer, json!({ "do": "confirm_return" })),
+                ));
             }
             Usage::Flush => {
                 self.cluster.command(own.producer, &json!({ "do": "flush" }));

@@ -39,8 +39,14 @@ pub(super) enum DriverEvent {
         offset: i64,
         is_rejected: bool,
     },
-    /// A record of `dies_on` ends the process of a share consumer.
+    /// An exception or a record of `dies_on` ends the process of a consumer.
     Dies,
+    /// The application of a consumer does not catch this exception of `poll`.
+    Uncaught {
+        exception: String,
+    },
+    /// The application of a consumer has ended, and its process waits for a further step.
+    Ended,
     /// A consumer uses the producer of its `transform`.
     Uses(Usage),
     Crashed {
@@ -142,8 +148,12 @@ pub(crate) struct Clients {
     /// The consumer of each time that a named record was processed, by its key or else its value.
     pub processed: SortedMap<String, Vec<NodeId>>,
     pub deliveries: Vec<Delivery>,
-    /// The share consumers that a record has killed, and that have not been started again.
+    /// The consumers that have died, and have not been started again.
     pub deaths: VecDeque<(NodeId, Time)>,
+    /// The class of the first exception from `poll` that each consumer's application has not caught.
+    pub uncaught: SortedMap<NodeId, String>,
+    /// The running consumers whose application has ended.
+    pub ended: SortedSet<NodeId>,
     /// What consumers have asked of their producers, and those have not got yet.
     pub usages: Vec<(NodeId, Usage)>,
 }
@@ -201,6 +211,8 @@ impl Clients {
                 });
             }
             DriverEvent::Dies => self.deaths.push_back((node, now)),
+            DriverEvent::Uncaught { exception } => _ = self.uncaught.entry(node).or_insert(exception),
+            DriverEvent::Ended => _ = self.ended.insert(node),
             DriverEvent::Uses(usage) => self.usages.push((node, usage)),
             DriverEvent::Crashed { message } => return Err(message),
         }
@@ -217,6 +229,7 @@ impl Clients {
     }
 
     pub(super) fn on_end_of_process(&mut self, node: NodeId, now: Time) {
+        self.ended.remove(&node);
         if let Some(consumer) = self.consumers.get_mut(&node) {
             consumer.owned.clear();
             consumer.reads_of_ended_processes = consumer.reads.len();
