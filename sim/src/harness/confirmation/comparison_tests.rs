@@ -117,6 +117,24 @@ fn the_exception_that_ends_an_application_must_agree() {
     );
 }
 
+/// The values are those of Kafka 4.4.0 in `sim/vectors/confirmed/results.jsonl`.
+#[test]
+fn trial_has_the_recorded_results_of_real_kafka() {
+    let file = |name: &str| format!("{}/vectors/confirmed/{name}.json", env!("CARGO_MANIFEST_DIR"));
+    check(&file("blocked-send"), &[(|facts| facts.failed.generated = 1, &[])]);
+    fn refuse_login(facts: &mut Facts) {
+        facts.uncaught = [("consumer-1".to_owned(), "SaslAuthenticationException".to_owned())].into();
+    }
+    check(&file("failed-login"), &[(refuse_login, &[])]);
+    check(
+        &file("combined-controller"),
+        &[
+            (|facts| facts.without_controller = Micros::from_millis(3414), &[]),
+            (|facts| assert!(facts.without_controller > Micros::ZERO), &[]),
+        ],
+    );
+}
+
 /// The summary of a run counts skipped and repeated records with code of its own, and must agree.
 #[test]
 fn skipped_and_repeated_records_are_those_of_the_summary() {

@@ -211,11 +211,12 @@ fn a_missing_tool_gets_one_line() {
 
 #[test]
 #[ignore = "needs Java 17 and Maven"]
-fn real_kafka_confirms_three_stories_and_repeats() {
+fn real_kafka_confirms_four_stories_and_repeats() {
     for arguments in [
         &["election/unclean", "--era", "0.10.2", "--twice"][..],
         &["truncation/high-watermark", "--era", "4.4"],
         &["groups/cooperative-livelock", "--era", "2.5.0"],
+        &["security/password-ends-poll-loop", "--era", "4.4"],
     ] {
         let (code, output) = confirm(arguments, true);
         assert!(code == 0 && output.contains("CONFIRMED; repeats exactly"), "{output}");
