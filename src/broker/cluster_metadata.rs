@@ -49,10 +49,15 @@ impl Broker {
         if context.version == 0 {
             self.omit_dead_replicas(&mut metadata);
         }
+        let validates_name =
+            self.data.era.rules.internal_topic_creation.always_validates_name() || may_create;
+        for topic in metadata.topics.iter_mut().filter(|topic| validates_name && topic.partitions.is_err()) {
+            if !Topic::is_legal_name(topic.topic.name()) {
+                topic.partitions = Err(ErrorCode::INVALID_TOPIC_EXCEPTION);
+            }
+        }
         let missing = self.topics_to_create(&mut metadata, may_create, env);
         if request.wants_details {
-            let validates_name =
-                self.data.era.rules.internal_topic_creation.always_validates_name() || may_create;
             metadata.details = Some(Box::new(MetadataDetails {
                 offline_replicas: self.offline_replicas(&metadata),
                 unknown_ids,
@@ -78,6 +83,9 @@ impl Broker {
         let creation = self.data.era.rules.internal_topic_creation;
         let mut missing = BTreeMap::new();
         for topic in metadata.topics.iter_mut().filter(|topic| topic.partitions.is_err()) {
+            if !Topic::is_legal_name(topic.topic.name()) {
+                continue;
+            }
             let internal = self.as_internal(topic.topic);
             if may_create || (internal.is_some() && creation.is_unconditional()) {
                 match self.automatic_topic(internal, env) {

@@ -22,7 +22,7 @@ use super::backoff::ExponentialBackoff;
 use super::idle_topics::IdleTopics;
 use crate::collections::SortedMap;
 use crate::common::topic_pattern::TopicPattern;
-use crate::era::Era;
+use crate::era::{Era, Release};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition};
 use crate::messages::fetch::CurrentLeader;
@@ -40,6 +40,9 @@ use crate::safety::ClientCheck;
 use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+
+/// Whether `send` and `poll` throw `InvalidTopicException`. Earlier clients wait for such a topic as for a missing one.
+const KNOWS_INVALID_TOPICS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 1, 0), true)];
 
 /// A partition leader whose address is known (`LeaderAndEpoch`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -88,10 +91,13 @@ pub struct Metadata {
     topics: SortedMap<Topic, Option<i32>>,
     /// The topic ids from the last Metadata response.
     topic_ids: BTreeMap<Topic, TopicId>,
-    /// The topics that the client may not describe, according to the last response.
-    denied: Vec<Topic>,
-    /// Whether the last response has denied a topic, and no exception has reported that yet.
-    has_new_denial: bool,
+    /// The topics that the last response has refused, because the client may not describe them or their names are
+    /// invalid.
+    refused: Vec<(Topic, ErrorCode)>,
+    /// Whether the last response has refused a topic, and no exception has reported that yet.
+    has_new_refusal: bool,
+    /// Whether the client tells an invalid name from a missing topic.
+    knows_invalid_topics: bool,
     /// Whether the client keeps requesting metadata for as long as a topic that it needs is missing from the responses.
     awaits_topics: bool,
     /// Whether the client lets a broker create the topics that it asks for.
@@ -128,14 +134,14 @@ pub struct Metadata {
 }
 
 impl Metadata {
-    /// Returns whether the last response has said that the client may not describe a topic.
-    pub(crate) fn is_denied(&self, topic: Topic) -> bool {
-        self.denied.contains(&topic)
+    /// Returns the error with which the last response has refused a topic, if the client throws for it.
+    pub(crate) fn refusal(&self, topic: Topic) -> Option<ErrorCode> {
+        self.refused.iter().find(|(refused, _)| *refused == topic).map(|(_, error)| *error)
     }
 
-    /// Returns whether the last response has denied a topic. It does so once for each response.
-    pub(crate) fn take_denial(&mut self) -> bool {
-        std::mem::take(&mut self.has_new_denial)
+    /// Returns the first error of the last response that the client throws for. It does so once for each response.
+    pub(crate) fn take_refusal(&mut self) -> Option<ErrorCode> {
+        std::mem::take(&mut self.has_new_refusal).then(|| self.refused[0].1)
     }
 
     /// Creates metadata that contains only the `bootstrap` nodes.
@@ -152,8 +158,9 @@ impl Metadata {
             brokers: Vec::new(),
             topics: SortedMap::new(),
             topic_ids: BTreeMap::new(),
-            denied: Vec::new(),
-            has_new_denial: false,
+            refused: Vec::new(),
+            has_new_refusal: false,
+            knows_invalid_topics: era.release.look_up(KNOWS_INVALID_TOPICS) == Some(&true),
             awaits_topics: false,
             creates_topics: false,
             needs_creation_flag: false,
@@ -498,18 +505,24 @@ impl Metadata {
         }
         let mut changes = Vec::new();
         let mut misses = false;
-        let denied_before = std::mem::take(&mut self.denied);
+        let refused_before = std::mem::take(&mut self.refused);
         for topic in answer.topics {
             let Some(count) = self.topics.get_mut(&topic.topic) else { continue };
             let known_as = match topic.topic_id {
                 Some(id) => self.topic_ids.insert(topic.topic, id),
                 None => self.topic_ids.remove(&topic.topic),
             };
-            if matches!(topic.partitions, Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED)) {
-                self.denied.push(topic.topic);
-                if !denied_before.contains(&topic.topic) {
-                    env.note(|| Note::Client(ClientNote::TopicDenied { topic: topic.topic }));
+            match topic.partitions {
+                Err(error @ ErrorCode::TOPIC_AUTHORIZATION_FAILED) => {
+                    self.refused.push((topic.topic, error));
+                    if !refused_before.contains(&(topic.topic, error)) {
+                        env.note(|| Note::Client(ClientNote::TopicDenied { topic: topic.topic }));
+                    }
                 }
+                Err(error @ ErrorCode::INVALID_TOPIC_EXCEPTION) if self.knows_invalid_topics => {
+                    self.refused.push((topic.topic, error));
+                }
+                _ => {}
             }
             let Ok(partitions) = topic.partitions else {
                 misses = true;
@@ -548,7 +561,7 @@ impl Metadata {
             let deleted = self.partitions.iter_mut().filter(|(partition, _)| is_deleted(partition.topic));
             deleted.for_each(|(_, known)| known.leader = None);
         }
-        self.has_new_denial = !self.denied.is_empty();
+        self.has_new_refusal = !self.refused.is_empty();
         if misses && self.awaits_topics {
             self.requested = true;
             self.not_before = env.now + self.back_off.wait(self.missing_topic_responses, env.entropy);

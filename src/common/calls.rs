@@ -106,6 +106,8 @@ pub enum Thrown {
     RetriableCommit(CommitError),
     /// `KafkaException`: the consumer has no exception of its own for this error.
     Unexpected(ErrorCode),
+    /// `DisconnectException`: the connection for a request was lost, or could not be opened.
+    Disconnected,
     /// The rebalance listener has thrown.
     Listener,
     /// `IllegalStateException`, with its reason.

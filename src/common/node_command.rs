@@ -62,8 +62,6 @@ pub enum NodeCommand {
     Call(CallNumber, ConsumerCall),
     /// Producer: send all batches without waiting for `linger.ms`, until none is left.
     Flush,
-    /// Producer: the application has several threads, so a blocked `send()` does not delay the later ones.
-    UseThreads,
     /// Admin tool: send one request to a broker or a controller, and keep its response.
     SendRequest(NodeId, Box<Request>),
     /// Consumer: join a share group, or call a method of the share consumer.

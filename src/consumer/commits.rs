@@ -104,6 +104,8 @@ impl Consumer {
     pub(super) fn resume_after_commit(&mut self, commit: Commit, env: &mut Env<'_>) {
         match commit {
             Commit::Sync => self.member_mut().application.on_committed(env.now),
+            // The caller's listener runs before the member leaves.
+            Commit::Close if self.caller.is_some() => self.member_mut().application.await_caller(),
             Commit::Close => self.unsubscribe(env),
             Commit::BeforeJoin | Commit::Auto | Commit::Async => {}
         }

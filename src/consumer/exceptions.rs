@@ -3,7 +3,7 @@
 //! | cause                                                        | `poll` throws                              |
 //! |--------------------------------------------------------------|--------------------------------------------|
 //! | a refused login                                              | once for each refusal                      |
-//! | a denied topic or group                                      | once for each response                     |
+//! | a denied topic or group, or an invalid name                  | once for each response                     |
 //! | a batch that is corrupt or has an unknown compression type   | until a seek, a pause or a revocation      |
 //! | `allow.auto.create.topics=false` with a broker before 0.11   | once for each attempt to request metadata  |
 //!
@@ -16,7 +16,7 @@ use super::member::Held;
 use super::membership::RebalanceEvent;
 use crate::command::Delivery;
 use crate::error::ErrorCode;
-use crate::ids::{Topic, TopicPartition};
+use crate::ids::TopicPartition;
 use crate::node::{Effect, Env};
 use crate::time::{Micros, Time};
 
@@ -85,7 +85,7 @@ impl Consumer {
     #[inline]
     pub(super) fn throw_from_poll(&mut self, env: &mut Env<'_>) -> bool {
         let error = self.client.take_fatal_error().or_else(|| self.exceptions.unthrown.take());
-        let Some(error) = error.or_else(|| self.take_denied_topic()) else { return false };
+        let Some(error) = error.or_else(|| self.take_refused_topic()) else { return false };
         if self.caller.is_none() && env.now < self.exceptions.next_at {
             return false;
         }
@@ -99,17 +99,13 @@ impl Consumer {
         true
     }
 
-    /// Returns the error for a new Metadata response that denies a topic which the consumer or its group reads.
-    fn take_denied_topic(&mut self) -> Option<ErrorCode> {
-        if !self.client.metadata.take_denial() {
-            return None;
-        }
-        let is_denied = |topic: Topic| self.client.metadata.is_denied(topic);
-        let is_of_group = self.member.as_ref().is_some_and(|member| {
-            member.membership.topics().iter().copied().chain(member.membership.group_topics()).any(is_denied)
-        });
-        let is_assigned = self.assigned().iter().any(|assigned| is_denied(assigned.partition.topic));
-        (is_of_group || is_assigned).then_some(ErrorCode::TOPIC_AUTHORIZATION_FAILED)
+    /// Returns the error of a new Metadata response that refuses a topic which the consumer or its group reads.
+    fn take_refused_topic(&mut self) -> Option<ErrorCode> {
+        self.client.metadata.take_refusal()?;
+        let memberships = self.member.iter().map(|member| &member.membership);
+        let of_group = memberships.flat_map(|it| it.topics().iter().copied().chain(it.group_topics()));
+        let assigned = self.assigned().iter().map(|assigned| assigned.partition.topic);
+        of_group.chain(assigned).find_map(|topic| self.client.metadata.refusal(topic))
     }
 
     /// Starts an application again that an exception has ended. It has a new consumer, without earlier errors.

@@ -348,6 +348,7 @@ impl Consumer {
             ErrorCode::UNKNOWN_LEADER_EPOCH
             | ErrorCode::UNKNOWN_SERVER_ERROR
             | ErrorCode::TOPIC_AUTHORIZATION_FAILED => {}
+            ErrorCode::CORRUPT_MESSAGE => self.exceptions.unthrown = Some(error),
             _ => {
                 if self.era.rules.preferred_replica.is_given_up() {
                     assigned.preferred_replica = None;

@@ -136,8 +136,8 @@ struct PendingCall {
 enum Purpose {
     Fetch,
     ListOffsets,
-    /// A ListOffsets request for a call such as `endOffsets`, which changes no position.
-    OffsetLookup,
+    /// A request for a call such as `endOffsets` or `partitionsFor`, which changes nothing in the consumer.
+    Lookup,
     Validation,
 }
 
@@ -391,9 +391,10 @@ impl Consumer {
             self.calls.remove(index.expect("a response must belong to an in-flight request of the consumer"));
         match response {
             Response::Fetch(response) => self.on_fetch_response(pending, response, env),
-            Response::ListOffsets(response) if pending.purpose == Purpose::OffsetLookup => {
+            Response::ListOffsets(response) if pending.purpose == Purpose::Lookup => {
                 self.on_looked_up_offsets(call, response, env);
             }
+            Response::Metadata(response) => self.on_looked_up_topic(call, response, env.now),
             Response::ListOffsets(response) => {
                 self.on_list_offsets_response(call, pending.broker, response, env);
             }
@@ -411,7 +412,7 @@ impl Consumer {
         if pending.purpose == Purpose::Fetch {
             return self.on_fetch_lost(pending);
         }
-        if pending.purpose == Purpose::OffsetLookup {
+        if pending.purpose == Purpose::Lookup {
             return self.on_lookup_lost(call, env);
         }
         let about: Vec<TopicPartition> = {

@@ -3,8 +3,6 @@
 //! A call that the application wants to make while its thread is blocked waits in a queue. So each `send()` gets its
 //! own `max.block.ms`, which begins when the thread reaches it, and `commitTransaction()` and `close()` come after the
 //! sends before them. No record is dropped: when the thread is free again, it works off the queue at once.
-//!
-//! The code of a Rust test can have several threads. Their `send()` calls block side by side.
 
 use super::{Producer, size_at_most};
 use crate::command::{ProducerRecord, SendId, TransactionCommand};
@@ -47,7 +45,7 @@ impl Producer {
     }
 
     fn has_free_thread(&self) -> bool {
-        !self.hangs && (self.blocked.is_empty() || self.has_threads)
+        !self.hangs && self.blocked.is_empty()
     }
 
     /// Returns whether the application has a queued call, and is not blocked in an earlier one.

@@ -96,8 +96,6 @@ pub struct Producer {
     client: NetworkClient,
     accumulator: Accumulator,
     partitioner: Partitioner,
-    /// Whether the application has several threads, so that a blocked `send()` call does not delay the others.
-    has_threads: bool,
     /// The calls that the application's thread has not reached yet, oldest first.
     queued_calls: VecDeque<Call>,
     /// The `send()` calls that are waiting for metadata or for buffer memory, oldest first. There is at most one for
@@ -180,7 +178,6 @@ impl Producer {
             partitioner: Partitioner::new(&config, &era),
             accumulator: Accumulator::of_release(&config, &era),
             client,
-            has_threads: false,
             queued_calls: VecDeque::new(),
             blocked: VecDeque::new(),
             held_by_blocked: 0,
@@ -352,10 +349,9 @@ impl Producer {
             let count = known_count.filter(|count| partition.partition < *count);
             let throws =
                 known_count.is_some() && count.is_none() && self.new_partition.gives_up(version > since);
-            let is_denied = version > since && self.client.metadata.is_denied(partition.topic);
             // Only a call that waits for metadata sees a refused login. The sender retries the batches silently.
             let fatal = if count.is_none() { self.client.take_fatal_error() } else { None };
-            let refusal = fatal.or(is_denied.then_some(ErrorCode::TOPIC_AUTHORIZATION_FAILED));
+            let refusal = fatal.or(self.client.metadata.refusal(partition.topic).filter(|_| version > since));
             if throws || refusal.is_some() {
                 gives_up_at = env.now;
             }
@@ -609,7 +605,6 @@ impl Producer {
                 self.enqueue(Call::Transaction(TransactionCommand::Commit), env);
             }
             NodeCommand::Flush => self.accumulator.is_in_flush = true,
-            NodeCommand::UseThreads => self.has_threads = true,
             NodeCommand::ShutDown => self.enqueue(Call::Close, env),
             other => unreachable!("a producer received a command that it does not support: {other:?}"),
         }

@@ -357,20 +357,15 @@ fn a_send_waits_for_metadata_until_max_block_ms() {
 }
 
 #[test]
-fn blocked_sends_time_out_one_after_the_other_unless_they_have_their_own_threads() {
-    for (has_threads, failures) in [(false, [1, 1, 1]), (true, [3, 0, 0])] {
-        let mut bench = producer("2.8", &[("max.block.ms", "500")]);
-        if has_threads {
-            bench.command(NodeCommand::UseThreads);
-        }
-        (1..=3).for_each(|number| send(&mut bench, number, 0));
-        assert!(bench.node.has_not_returned(SendId(3)));
-        for count in failures {
-            bench.advance(500);
-            assert_eq!(failed(&mut bench).len(), count);
-        }
-        assert!(!bench.node.is_blocked() && bench.node.held() == 0);
+fn blocked_sends_time_out_one_after_the_other() {
+    let mut bench = producer("2.8", &[("max.block.ms", "500")]);
+    (1..=3).for_each(|number| send(&mut bench, number, 0));
+    assert!(bench.node.has_not_returned(SendId(3)));
+    for number in 1..=3 {
+        bench.advance(500);
+        assert_eq!(failed(&mut bench), [(number, ClientError::TimedOut, false)]);
     }
+    assert!(!bench.node.is_blocked() && bench.node.held() == 0);
 }
 
 #[test]

@@ -3,14 +3,26 @@
 //! The listener may call the consumer. So that it can commit the positions of revoked partitions, it is told of a
 //! revocation before the consumer applies it. It is told of an assignment afterwards, so that it can seek.
 //!
-//! Left out: `onPartitionsLost` may run after the consumer has dropped the partitions. In `close`, Kafka's consumer
-//! auto-commits before it invokes the listener, and not afterwards.
+//! From 2.4 on, a listener's exception leaves the call that has invoked it, with these effects:
+//!
+//! | failed method          | classic protocol                           | consumer protocol                      |
+//! |------------------------|--------------------------------------------|----------------------------------------|
+//! | assigned               | each `poll` invokes it without partitions  | the same                               |
+//! | revoked, in `poll`     | the partitions are given up                | they stay, and `poll` invokes it again |
+//! | in `unsubscribe`       | the member stays, without partitions       | the member leaves                      |
+//! | in `close`             | the member ends without LeaveGroup         | the member leaves                      |
+//!
+//! Left out: `onPartitionsLost` may run after the consumer has dropped the partitions.
 
 use crate::consumer::Consumer;
-use crate::consumer::membership::RebalanceEvent;
+use crate::consumer::membership::{Phase, RebalanceEvent};
+use crate::era::Release;
 use crate::ids::TopicPartition;
 use crate::time::Time;
 use std::collections::VecDeque;
+
+/// Whether a listener's exception reaches the application. Earlier consumers only log it.
+const RETHROWS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 4, 0), true)];
 
 #[derive(Clone, Default, Debug)]
 pub(in crate::consumer) struct Listener {
@@ -22,6 +34,10 @@ pub(in crate::consumer) struct Listener {
     announced: Vec<TopicPartition>,
     /// Whether the member gives up partitions for a rejoin as soon as the listener has returned.
     pub(super) precedes_join: bool,
+    /// Whether the current call must throw the listener's exception.
+    pub(super) has_thrown: bool,
+    /// Whether the next `poll` completes the last assignment again.
+    repeats_assignment: bool,
 }
 
 impl Listener {
@@ -83,6 +99,40 @@ impl Consumer {
         }
         caller.listener.announces(event.clone());
         !caller.listener.due.is_empty() || caller.suspended.is_some()
+    }
+
+    /// Handles the exception of the listener for an event.
+    pub(super) fn on_listener_exception(&mut self, event: &RebalanceEvent, is_in_poll: bool) {
+        if self.era.release.look_up(RETHROWS) != Some(&true) {
+            return;
+        }
+        let is_classic = self.member_mut().membership.is_classic();
+        let listener = &mut self.caller_mut().listener;
+        listener.has_thrown = true;
+        match event {
+            RebalanceEvent::Assigned(_) => listener.repeats_assignment = true,
+            RebalanceEvent::Revoked(partitions) if is_in_poll && !is_classic => {
+                listener.announced.retain(|announced| !partitions.contains(announced));
+            }
+            // A cooperative member revokes while it completes an assignment.
+            RebalanceEvent::Revoked(_) if is_in_poll && !listener.precedes_join => {
+                listener.repeats_assignment = true
+            }
+            _ => {}
+        }
+    }
+
+    /// Makes `onPartitionsAssigned` due again after it has failed, unless the member has lost its generation since.
+    pub(super) fn repeat_failed_assignment(&mut self, now: Time) {
+        let (Some(caller), Some(member)) = (&mut self.caller, &mut self.member) else { return };
+        let listener = &mut caller.listener;
+        if std::mem::take(&mut listener.repeats_assignment)
+            && listener.exists
+            && member.membership.phase() == Phase::Stable
+        {
+            member.membership.restart_poll_interval(now);
+            listener.due.push_front(RebalanceEvent::Assigned(Vec::new()));
+        }
     }
 
     /// Makes the listener's invocation due before the member leaves its group. Kafka does so from 2.4 on.

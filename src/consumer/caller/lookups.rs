@@ -1,17 +1,19 @@
 //! The calls that ask the cluster for offsets or partitions, and retry until `default.api.timeout.ms` has passed.
 
-use super::{Progress, returns};
+use super::{Progress, UNASSIGNED, returns};
+use crate::client::network_client::Link;
 use crate::client::{Leader, Readiness};
 use crate::command::ClientError;
-use crate::common::calls::{CallNumber, Offsets, Returned, Thrown};
+use crate::common::calls::{CallNumber, ConsumerCall, Offsets, Returned, Thrown};
 use crate::consumer::back_off::Failed;
 use crate::consumer::member::RequestPurpose;
 use crate::consumer::subscription_state::FetchState;
 use crate::consumer::{Consumer, PendingCall, Purpose};
 use crate::error::ErrorCode;
-use crate::ids::{BrokerId, CallId, Offset, Topic, TopicPartition};
+use crate::ids::{BrokerId, CallId, NodeId, Offset, Topic, TopicPartition};
 use crate::messages::ApiKey;
 use crate::messages::list_offsets::{ListOffsetsRequest, ListOffsetsResponse, OffsetQuery};
+use crate::messages::metadata::{MetadataRequest, MetadataResponse, TopicMetadata};
 use crate::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchResponse};
 use crate::node::Env;
 use crate::time::Time;
@@ -21,21 +23,27 @@ use crate::time::Time;
 pub(super) struct Lookup {
     /// The offsets in the responses so far. [`Offset::NONE`] says that a partition has no such offset.
     found: Offsets,
-    /// The ListOffsets requests in flight, each with its partitions.
+    /// The partitions of the topic, when a Metadata response has them.
+    partitions: Option<Vec<TopicPartition>>,
+    /// The ListOffsets and Metadata requests in flight, each with the partitions that it asks for.
     in_flight: Vec<(CallId, Vec<TopicPartition>)>,
     /// Whether an OffsetFetch request is queued or in flight.
     has_asked_coordinator: bool,
-    /// The version of the metadata when the call asked for a topic.
+    /// The version of the metadata when the call first had to wait.
     metadata_version: Option<u64>,
     not_before: Time,
-    error: Option<ErrorCode>,
+    exception: Option<Thrown>,
+}
+
+fn thrown(error: ErrorCode) -> Thrown {
+    Thrown::Client(ClientError::Kafka(error))
 }
 
 impl Lookup {
     /// Returns the result of the call, once each of `partitions` has an answer or one has an error.
     fn result(&self, partitions: &[TopicPartition]) -> Option<Progress> {
-        if let Some(error) = self.error {
-            return Some(Progress::Ends(Err(Thrown::Client(ClientError::Kafka(error)))));
+        if let Some(thrown) = self.exception.clone() {
+            return Some(Progress::Ends(Err(thrown)));
         }
         let offsets = self.found.iter().copied().filter(|(_, offset)| *offset != Offset::NONE);
         partitions
@@ -57,9 +65,7 @@ impl Consumer {
     /// Continues a call of `position`.
     pub(super) fn find_position(&mut self, partition: TopicPartition, env: &mut Env<'_>) -> Progress {
         let Some(assigned) = self.subscriptions.find(partition) else {
-            return Progress::Ends(Err(Thrown::IllegalState(
-                "the partition is not assigned to this consumer",
-            )));
+            return Progress::Ends(Err(UNASSIGNED));
         };
         if let Some(position) = assigned.valid_position() {
             return returns(Returned::Offsets(vec![(partition, position.offset)]));
@@ -83,21 +89,91 @@ impl Consumer {
         Progress::Waits(again.min(self.send_validations(env)).min(self.send_list_offsets(env)))
     }
 
-    /// Continues a call of `partitionsFor`. A topic that a metadata update has not brought has no partitions.
-    pub(super) fn find_partitions(&mut self, topic: Topic, env: &mut Env<'_>) -> Progress {
+    /// Returns the exception that ends a call which is waiting for the cluster: a refused login, a denied group, or
+    /// a topic that the metadata has refused since the call began.
+    pub(super) fn exception_of_lookup(&mut self, call: &ConsumerCall) -> Option<Thrown> {
+        let (partitions, needs_coordinator) = match call {
+            ConsumerCall::Position(partition) => (std::slice::from_ref(partition), true),
+            ConsumerCall::ListOffsets(partitions, _) => (partitions.as_slice(), false),
+            ConsumerCall::Committed(_) => (&[][..], true),
+            ConsumerCall::PartitionsFor(_) => (&[][..], false),
+            _ => return None,
+        };
+        // With the consumer protocol, only the calls that wait for metadata learn of a refused login.
+        let sees_logins =
+            !(self.config.group.has_consumer_protocol && matches!(call, ConsumerCall::Committed(_)));
+        if sees_logins && let Some(error) = self.client.take_fatal_error() {
+            return Some(thrown(error));
+        }
+        if let Some(error) = self.exceptions.unthrown.take_if(|error| needs_coordinator && error.is_denial())
+        {
+            return Some(thrown(error));
+        }
         let version = self.client.metadata.version();
-        let asked_in = *self.lookup().metadata_version.get_or_insert(version);
-        let count = self.client.metadata.partition_count(topic);
-        if count.is_some() || version > asked_in && !self.client.metadata.is_awaited() {
-            let partitions = (0..count.unwrap_or(0)).map(|partition| TopicPartition { topic, partition });
-            return returns(Returned::Partitions(partitions.collect()));
+        let is_updated = *self.lookup().metadata_version.get_or_insert(version) < version;
+        let refusal = partitions.iter().find_map(|partition| self.client.metadata.refusal(partition.topic));
+        refusal.filter(|_| is_updated).map(thrown)
+    }
+
+    /// Continues a call of `partitionsFor`. For a topic that the consumer does not know, it sends a Metadata request
+    /// of its own, whose response it does not keep.
+    pub(super) fn find_partitions(&mut self, topic: Topic, env: &mut Env<'_>) -> Progress {
+        let all =
+            |count: i32| (0..count).map(|partition| TopicPartition { topic, partition }).collect::<Vec<_>>();
+        let known = self.client.metadata.partition_count(topic).map(all);
+        let lookup = self.lookup();
+        if let Some(thrown) = lookup.exception.take() {
+            return Progress::Ends(Err(thrown));
+        } else if let Some(partitions) = lookup.partitions.take().or(known) {
+            return returns(Returned::Partitions(partitions));
+        } else if !lookup.in_flight.is_empty() {
+            return Progress::Waits(Time::NEVER);
+        } else if lookup.not_before > env.now {
+            return Progress::Waits(lookup.not_before);
         }
-        self.client.metadata.want(topic);
-        if version == asked_in {
-            self.client.metadata.request_update();
-        }
-        self.client.maybe_update_metadata(env);
+        let Some(node) = self.client.least_loaded_node(env) else {
+            return Progress::Waits(env.now + self.config.retry_backoff);
+        };
+        let version = self.client.version(node, ApiKey::Metadata).expect("every release has Metadata");
+        let request = MetadataRequest {
+            topics: Some(vec![topic]),
+            allow_auto_topic_creation: self.config.allow_auto_create_topics,
+            ..MetadataRequest::default()
+        };
+        let call = self.client.send(node, version, request.into(), true, env);
+        self.calls.push(PendingCall { call, node, broker: BrokerId::NONE, purpose: Purpose::Lookup });
+        self.lookup().in_flight.push((call, Vec::new()));
         Progress::Waits(Time::NEVER)
+    }
+
+    pub(in crate::consumer) fn on_looked_up_topic(
+        &mut self,
+        call: CallId,
+        response: MetadataResponse,
+        now: Time,
+    ) {
+        let retry_at = now + self.config.retry_backoff;
+        let lookup = self.lookup();
+        if lookup.in_flight.extract_if(.., |(asked, _)| *asked == call).count() == 0 {
+            return;
+        }
+        let Some(TopicMetadata { topic, partitions, .. }) = response.topics.into_iter().next() else {
+            lookup.not_before = retry_at;
+            return;
+        };
+        match partitions {
+            Ok(all) => {
+                let named =
+                    all.iter().map(|reported| TopicPartition { topic, partition: reported.partition });
+                lookup.partitions = Some(named.collect());
+            }
+            Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => lookup.partitions = Some(Vec::new()),
+            Err(error @ (ErrorCode::INVALID_TOPIC_EXCEPTION | ErrorCode::TOPIC_AUTHORIZATION_FAILED)) => {
+                lookup.exception = Some(thrown(error));
+            }
+            Err(error) if error.is_retriable() => lookup.not_before = retry_at,
+            Err(error) => lookup.exception = Some(Thrown::Unexpected(error)),
+        }
     }
 
     /// Continues a call of `committed`.
@@ -161,7 +237,8 @@ impl Consumer {
                 self.member_mut().membership.on_lost(ApiKey::OffsetFetch, env.now);
             }
             Some(error) if error.is_retriable() => self.back_off(Failed::Offsets, env),
-            Some(error) => self.lookup().error = Some(error),
+            Some(error) if error.is_denial() => self.lookup().exception = Some(thrown(error)),
+            Some(error) => self.lookup().exception = Some(Thrown::Unexpected(error)),
         }
     }
 
@@ -201,12 +278,21 @@ impl Consumer {
                     let call = self.send_offset_lookup(leader, &led, query, env);
                     self.lookup().in_flight.push((call, led));
                 }
+                Readiness::NotBefore(_) if self.fails_without_connection(leader.node, env.now) => {
+                    return Progress::Ends(Err(Thrown::Disconnected));
+                }
                 Readiness::NotBefore(at) => again = again.min(at),
                 Readiness::Waiting => {}
             }
         }
         self.client.maybe_update_metadata(env);
         Progress::Waits(again)
+    }
+
+    /// Returns whether a call for offsets throws because the connection to a leader has failed. The classic consumer
+    /// retries instead.
+    fn fails_without_connection(&self, leader: NodeId, now: Time) -> bool {
+        self.config.group.has_consumer_protocol && self.client.link(leader.into(), now) == Link::BackOff
     }
 
     fn send_offset_lookup(
@@ -229,7 +315,7 @@ impl Consumer {
                 .collect(),
         };
         let call = self.client.send(leader.node, version, request.into(), true, env);
-        let purpose = Purpose::OffsetLookup;
+        let purpose = Purpose::Lookup;
         self.calls.push(PendingCall { call, node: leader.node, broker: leader.broker, purpose });
         call
     }
@@ -246,16 +332,22 @@ impl Consumer {
         for (partition, answer) in response.partitions {
             match answer {
                 Ok(listed) => self.lookup().found.push((partition, listed.offset)),
-                Err(error) if error.is_denial() => self.lookup().error = Some(error),
+                Err(error) if error.is_denial() => self.lookup().exception = Some(thrown(error)),
                 Err(_) => self.back_off_lookup(env.now),
             }
         }
     }
 
     pub(in crate::consumer) fn on_lookup_lost(&mut self, call: CallId, env: &mut Env<'_>) {
-        if self.lookup().in_flight.extract_if(.., |(asked, _)| *asked == call).count() > 0 {
-            self.back_off_lookup(env.now);
+        let Some((_, partitions)) =
+            self.lookup().in_flight.extract_if(.., |(asked, _)| *asked == call).next()
+        else {
+            return;
+        };
+        if self.config.group.has_consumer_protocol && !partitions.is_empty() {
+            self.lookup().exception = Some(Thrown::Disconnected);
         }
+        self.back_off_lookup(env.now);
     }
 
     fn back_off_lookup(&mut self, now: Time) {

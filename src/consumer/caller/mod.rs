@@ -27,13 +27,15 @@ use listener::Listener;
 use lookups::Lookup;
 use std::collections::VecDeque;
 
+const UNASSIGNED: Thrown = Thrown::IllegalState("the partition is not assigned to this consumer");
+
 /// The state of the calls of a test's own code.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Caller {
     results: Results,
     current: Option<Current>,
-    /// The call that has invoked the listener, while the listener runs.
-    suspended: Option<Current>,
+    /// The call that has invoked the listener, and the event, while the listener runs.
+    suspended: Option<(Current, RebalanceEvent)>,
     pub(super) listener: Listener,
     lookup: Lookup,
     /// The records that the current `poll` returns.
@@ -57,8 +59,8 @@ struct Current {
     number: CallNumber,
     call: ConsumerCall,
     times_out_at: Time,
-    /// Whether the consumer has begun its work, which for `close` and `unsubscribe` follows the listener.
-    has_begun: bool,
+    /// Whether `close` or `unsubscribe` has left the group, which follows the listener.
+    has_left: bool,
 }
 
 /// How far a call has got.
@@ -88,8 +90,13 @@ impl Caller {
     }
 
     fn end_async_commit(&mut self, result: Result<(), CommitError>) {
+        let thrown = |error| match error {
+            CommitError::Disconnected | CommitError::TimedOut => Thrown::RetriableCommit(error),
+            CommitError::Kafka(code) if code.is_retriable() => Thrown::RetriableCommit(error),
+            _ => Thrown::Commit(error),
+        };
         if let Some(number) = self.async_commits.pop_front() {
-            self.results.new.push((number, result.map(|()| Returned::Nothing).map_err(Thrown::Commit)));
+            self.results.new.push((number, result.map(|()| Returned::Nothing).map_err(thrown)));
         }
     }
 
@@ -116,7 +123,7 @@ impl Caller {
                 }
                 Delivery::Rebalanced(RebalanceEvent::Refused(
                     cause @ (ErrorCode::CORRUPT_MESSAGE | ErrorCode::UNSUPPORTED_COMPRESSION_TYPE),
-                )) => self.exception = Some(Thrown::Client(ClientError::Because(cause))),
+                )) => self.exception = Some(Thrown::Unexpected(cause)),
                 Delivery::Rebalanced(RebalanceEvent::Refused(error)) => {
                     self.exception = Some(Thrown::Client(ClientError::Kafka(error)));
                 }
@@ -196,7 +203,13 @@ impl Consumer {
     pub(super) fn run_call(&mut self, env: &mut Env<'_>) {
         self.run_threads(env);
         let Some(mut current) = self.caller_mut().current.clone() else { return };
-        match self.continue_call(&mut current, env) {
+        let mut progress = self.continue_call(&mut current, env);
+        if let Progress::Waits(_) = progress
+            && let Some(thrown) = self.exception_of_lookup(&current.call)
+        {
+            progress = Progress::Ends(Err(thrown));
+        }
+        match progress {
             Progress::Ends(result) => self.end_current_call(current, result),
             Progress::IsWithMember => self.caller_mut().current = Some(current),
             Progress::Waits(_) if current.times_out_at <= env.now => {
@@ -217,12 +230,12 @@ impl Consumer {
             self.ask_for_missing_offsets_again();
         }
         let caller = self.caller_mut();
-        let invokes_listener = matches!(result, Ok(Returned::Listener(_)));
+        let event = if let Ok(Returned::Listener(event)) = &result { Some(event.clone()) } else { None };
         caller.results.end(current.number, result);
         caller.current = None;
         caller.lookup = Lookup::default();
-        if invokes_listener {
-            caller.suspended = Some(current);
+        if let Some(event) = event {
+            caller.suspended = Some((current, event));
         }
     }
 
@@ -267,6 +280,11 @@ impl Consumer {
             ConsumerCall::Committed(ref partitions) => self.find_commits(current.number, partitions, env.now),
             ConsumerCall::ListOffsets(ref partitions, query) => self.find_offsets(partitions, query, env),
             ConsumerCall::PartitionsFor(topic) => self.find_partitions(topic, env),
+            ConsumerCall::Pause(ref partitions) | ConsumerCall::Resume(ref partitions)
+                if !partitions.iter().all(|partition| self.is_assigned(*partition)) =>
+            {
+                Progress::Ends(Err(UNASSIGNED))
+            }
             _ => returns(Returned::Nothing),
         }
     }
@@ -317,19 +335,32 @@ impl Consumer {
         }
     }
 
-    /// Continues `close` or `unsubscribe`. Only `close` commits, and waits for all responses of the coordinator.
+    /// Continues `close` or `unsubscribe`, which invoke the listener and leave the group. Only `close` auto-commits
+    /// before that, and waits for all responses of the coordinator afterwards.
     fn continue_leaving(&mut self, current: &mut Current, env: &mut Env<'_>) -> Progress {
         let is_close = current.call == ConsumerCall::Close;
-        if !current.has_begun {
+        if !current.has_left {
+            if self.is_doing_something() {
+                return Progress::IsWithMember;
+            }
+            self.announce_leaving();
             if let Some(event) = self.caller_mut().listener.due.pop_front() {
                 return returns(Returned::Listener(event));
             }
-            current.has_begun = true;
-            self.leave(is_close, env);
+            let is_interrupted =
+                self.caller_mut().listener.has_thrown && self.member_mut().membership.is_classic();
+            if is_interrupted && !is_close {
+                self.member_mut().membership.abandon_partitions();
+                self.apply_rebalance_events(env);
+                self.caller_mut().listener.has_thrown = false;
+                return Progress::Ends(Err(Thrown::Listener));
+            }
+            current.has_left = true;
+            self.leave(env);
+            if is_interrupted {
+                self.member_mut().withdraw_leave_group();
+            }
             self.run_threads(env);
-        }
-        if self.is_doing_something() {
-            return Progress::IsWithMember;
         }
         let awaits_responses = is_close || !self.caller_mut().async_commits.is_empty();
         let is_waiting = self.member.as_ref().is_some_and(|member| {
@@ -339,10 +370,10 @@ impl Consumer {
             return Progress::Waits(Time::NEVER);
         }
         let caller = self.caller_mut();
-        caller.listener = Listener::default();
+        let has_thrown = std::mem::take(&mut caller.listener).has_thrown;
         while !caller.async_commits.is_empty() {
             caller.end_async_commit(Err(CommitError::Disconnected));
         }
-        returns(Returned::Nothing)
+        if has_thrown { Progress::Ends(Err(Thrown::Listener)) } else { returns(Returned::Nothing) }
     }
 }

@@ -1,20 +1,22 @@
 //! Starts a call: throws if Kafka's consumer refuses it in its state, and makes the changes that take no time.
 
-use super::{Caller, Current};
+use super::{Caller, Current, UNASSIGNED};
 use crate::command::{MemberCommand, StartAt};
-use crate::common::calls::{CallNumber, ConsumerCall, Returned, Thrown};
+use crate::common::calls::{CallNumber, ConsumerCall, Thrown};
 use crate::common::{AfterException, ApplicationBehaviour};
 use crate::consumer::Consumer;
 use crate::consumer::application::Doing;
 use crate::consumer::member::{CLOSE_TIMEOUT, Commit};
+use crate::consumer::membership::RebalanceEvent;
 use crate::consumer::subscription_state::{AssignedPartition, FetchState};
 use crate::ids::TopicPartition;
 use crate::node::Env;
 use crate::time::Time;
 use std::sync::Arc;
 
-const EXCLUSIVE: Thrown =
-    Thrown::IllegalState("a consumer either subscribes or is assigned partitions; call `unsubscribe` first");
+const EXCLUSIVE: Thrown = Thrown::IllegalState(
+    "a consumer has a list of topics, a pattern or assigned partitions, and only one of them; call `unsubscribe` first",
+);
 
 impl Consumer {
     pub(in crate::consumer) fn on_call(&mut self, number: CallNumber, call: ConsumerCall, env: &mut Env<'_>) {
@@ -40,7 +42,7 @@ impl Consumer {
                 _ => self.config.group.api_timeout,
             };
             let times_out_at = timeout.map_or(Time::NEVER, |timeout| env.now + timeout);
-            let current = Current { number, call: call.clone(), times_out_at, has_begun: false };
+            let current = Current { number, call: call.clone(), times_out_at, has_left: false };
             self.caller_mut().current = Some(current);
             self.start_call(number, call, times_out_at, env);
         }
@@ -56,8 +58,7 @@ impl Consumer {
         let is_subscribed = self.is_subscribed();
         let is_assigned = !is_subscribed && !self.subscriptions.partitions.is_empty();
         let is_in_listener = self.caller_mut().suspended.is_some();
-        let has = |partition: &TopicPartition| self.assigned().iter().any(|it| it.partition == *partition);
-        let is_unassigned = Thrown::IllegalState("the partition is not assigned to this consumer");
+        let has_pattern = self.client.metadata.has_pattern();
         match call {
             Subscribe { .. } | SubscribeToPattern { .. } | CommitSync(_) | CommitAsync(_) | Committed(_)
                 if self.config.group.id.is_none() =>
@@ -68,12 +69,13 @@ impl Consumer {
                 Err(Thrown::IllegalState("a rebalance listener cannot poll, unsubscribe or close"))
             }
             Subscribe { .. } | SubscribeToPattern { .. } if is_assigned => Err(EXCLUSIVE),
+            Subscribe { .. } if is_subscribed && has_pattern => Err(EXCLUSIVE),
+            SubscribeToPattern { .. } if is_subscribed && !has_pattern => Err(EXCLUSIVE),
             Assign(_) if is_subscribed => Err(EXCLUSIVE),
             Poll(_) if !is_subscribed && !is_assigned => {
                 Err(Thrown::IllegalState("the consumer has neither subscribed nor been assigned a partition"))
             }
-            Seek(partition, _) if !has(partition) => Err(is_unassigned),
-            Pause(partitions) | Resume(partitions) if !partitions.iter().all(has) => Err(is_unassigned),
+            Seek(partition, _) if !self.is_assigned(*partition) => Err(UNASSIGNED),
             Acknowledge(..) => Err(Thrown::IllegalState("only a share consumer acknowledges records")),
             _ => Ok(()),
         }
@@ -88,8 +90,12 @@ impl Consumer {
                 self.subscribe_for_caller(MemberCommand::SubscribeToPattern(pattern), has_listener, env);
             }
             ConsumerCall::Assign(partitions) => self.assign_for_caller(&partitions, env),
-            ConsumerCall::Unsubscribe | ConsumerCall::Close => self.announce_leaving(),
-            ConsumerCall::Poll(_) => self.enter_poll(times_out_at, env.now),
+            ConsumerCall::Close if self.commits_automatically() => self.close(env),
+            ConsumerCall::Unsubscribe | ConsumerCall::Close => {}
+            ConsumerCall::Poll(_) => {
+                self.repeat_failed_assignment(env.now);
+                self.enter_poll(times_out_at, env.now);
+            }
             ConsumerCall::CommitSync(_) => {
                 self.caller_mut().commit_result = None;
                 self.use_group_for_offsets(env.now);
@@ -99,13 +105,27 @@ impl Consumer {
             ConsumerCall::CommitAsync(_) => self.commit_async(number, env),
             ConsumerCall::Committed(_) => self.use_group_for_offsets(env.now),
             ConsumerCall::Seek(partition, start) => self.seek(partition, start, env),
-            ConsumerCall::Pause(partitions) => self.subscriptions.pause(&partitions, true),
-            ConsumerCall::Resume(partitions) => self.subscriptions.pause(&partitions, false),
+            ConsumerCall::Pause(partitions) => self.pause_for_caller(&partitions, true),
+            ConsumerCall::Resume(partitions) => self.pause_for_caller(&partitions, false),
             ConsumerCall::Position(_) | ConsumerCall::ListOffsets(..) | ConsumerCall::PartitionsFor(_) => {}
             ConsumerCall::Acknowledge(..) | ConsumerCall::LeaveListener { .. } => {
                 unreachable!("{call:?} does not start a call")
             }
         }
+    }
+
+    pub(super) fn is_assigned(&self, partition: TopicPartition) -> bool {
+        self.assigned().iter().any(|assigned| assigned.partition == partition)
+    }
+
+    fn commits_automatically(&self) -> bool {
+        self.member.as_ref().is_some_and(|member| !member.is_closed() && member.auto_commit.is_some())
+    }
+
+    /// Pauses or resumes the partitions before the first one that is not assigned, for which the call throws.
+    fn pause_for_caller(&mut self, partitions: &[TopicPartition], is_paused: bool) {
+        let valid = partitions.iter().take_while(|partition| self.is_assigned(**partition)).count();
+        self.subscriptions.pause(&partitions[..valid], is_paused);
     }
 
     fn enter_poll(&mut self, until: Time, now: Time) {
@@ -118,16 +138,26 @@ impl Consumer {
     /// Continues the call that has invoked the listener, under the number of the call that leaves the listener.
     fn resume_call(&mut self, number: CallNumber, has_thrown: bool, env: &mut Env<'_>) {
         let caller = self.caller_mut();
-        let Some(suspended) = caller.suspended.take() else {
+        let Some((suspended, event)) = caller.suspended.take() else {
             return caller.results.end(number, Err(Thrown::IllegalState("no rebalance listener is running")));
         };
+        let is_poll = matches!(suspended.call, ConsumerCall::Poll(_));
+        if has_thrown {
+            self.on_listener_exception(&event, is_poll);
+        }
+        let caller = self.caller_mut();
         if caller.listener.due.is_empty() && std::mem::take(&mut caller.listener.precedes_join) {
             self.member_mut().membership.revoke_before_join();
         }
         self.apply_rebalance_events(env);
-        let is_poll = matches!(suspended.call, ConsumerCall::Poll(_));
-        if is_poll && has_thrown {
-            return self.caller_mut().results.end(number, Ok(Returned::Records(Vec::new())));
+        let caller = self.caller_mut();
+        // A cooperative member takes its new partitions before it throws for the revoked ones.
+        let assigns_first = matches!(
+            (&event, caller.listener.due.front()),
+            (RebalanceEvent::Revoked(_), Some(RebalanceEvent::Assigned(_)))
+        );
+        if is_poll && !assigns_first && std::mem::take(&mut caller.listener.has_thrown) {
+            return caller.results.end(number, Err(Thrown::Listener));
         }
         if is_poll {
             self.enter_poll(suspended.times_out_at, env.now);
@@ -155,6 +185,9 @@ impl Consumer {
 
     /// Replaces the assignment. The partitions that stay keep their positions.
     fn assign_for_caller(&mut self, partitions: &[TopicPartition], env: &mut Env<'_>) {
+        if self.commits_automatically() {
+            self.commit_before_assign(env);
+        }
         if self.config.group.id.is_some() {
             self.use_group_for_offsets(env.now);
         }
@@ -174,6 +207,15 @@ impl Consumer {
         }
     }
 
+    /// Makes the auto-commit with which `assign` saves the positions of the former partitions.
+    fn commit_before_assign(&mut self, env: &mut Env<'_>) {
+        if !self.era.rules.lone_coordinator.commits_at_every_assign() {
+            self.commit_if_due(env);
+        } else if self.member_mut().membership.coordinator().is_some() {
+            self.commit(Commit::Auto, env);
+        }
+    }
+
     fn commit_async(&mut self, number: CallNumber, env: &mut Env<'_>) {
         self.use_group_for_offsets(env.now);
         // A commit that is not sent has its result at once, before those of earlier commits.
@@ -189,12 +231,11 @@ impl Consumer {
     }
 
     /// Gives up all partitions, and leaves the group.
-    pub(super) fn leave(&mut self, is_close: bool, env: &mut Env<'_>) {
+    pub(super) fn leave(&mut self, env: &mut Env<'_>) {
         self.caller_mut().listener.exists = false;
         match &self.member {
             None => self.assign_for_caller(&[], env),
             Some(member) if member.is_closed() => {}
-            Some(_) if is_close => self.close(env),
             Some(_) => self.unsubscribe(env),
         }
     }

@@ -262,6 +262,11 @@ impl Member {
         all.any(|about| matches!(about, RequestPurpose::Commit(sent) if sent.commit == commit))
     }
 
+    /// Removes a LeaveGroup request that has not been sent.
+    pub(super) fn withdraw_leave_group(&mut self) {
+        self.outbox.retain(|(request, _)| request.api() != ApiKey::LeaveGroup);
+    }
+
     /// Returns whether a request to the coordinator is queued.
     pub(super) fn has_unsent_requests(&self) -> bool {
         !self.outbox.is_empty()

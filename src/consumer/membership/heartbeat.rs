@@ -135,4 +135,9 @@ impl Membership {
         self.join_requests = None;
         request
     }
+
+    /// Gives up all partitions, and stays in the group. A listener that throws in `unsubscribe` leaves a member so.
+    pub(in crate::consumer) fn abandon_partitions(&mut self) {
+        self.give_up_all(false);
+    }
 }

@@ -47,6 +47,11 @@ impl ShareConsumer {
                 self.membership.subscribe(topics, context.env.now);
                 self.caller.results.end(number, Ok(Returned::Nothing));
             }
+            ConsumerCall::Unsubscribe => {
+                context.client.metadata.want_only(std::iter::empty());
+                self.membership.unsubscribe(context.env.now);
+                self.caller.results.end(number, Ok(Returned::Nothing));
+            }
             ConsumerCall::Poll(_) if self.membership.topics.is_empty() => {
                 refuse("the consumer has not subscribed")
             }

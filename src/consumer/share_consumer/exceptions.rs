@@ -25,7 +25,7 @@ impl ShareConsumer {
             .take_fatal_error()
             .or_else(|| self.membership.unthrown.take())
             .or_else(|| self.fetch_error.take())
-            .or_else(|| client.metadata.take_denial().then_some(ErrorCode::TOPIC_AUTHORIZATION_FAILED))?;
+            .or_else(|| client.metadata.take_refusal())?;
         let now = context.env.now;
         if !self.caller.exists() && now < self.throws_again_at {
             return None;

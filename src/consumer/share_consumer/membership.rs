@@ -60,6 +60,12 @@ impl Membership {
         (self.topics, self.is_subscription_known, self.next_at) = (topics, false, now);
     }
 
+    /// Leaves the group until the next `poll`.
+    pub fn unsubscribe(&mut self, now: Time) {
+        self.subscribe(Vec::new(), now);
+        self.poll_deadline = now;
+    }
+
     /// Handles a call of `poll`, which must be called again by `deadline`. A member that has left joins again.
     pub fn on_poll(&mut self, deadline: Time) {
         self.poll_deadline = deadline;

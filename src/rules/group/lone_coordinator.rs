@@ -34,6 +34,11 @@ impl LoneCoordinator {
         }
     }
 
+    /// Returns whether `assign` auto-commits at once if the coordinator is known, and not only when that is due.
+    pub fn commits_at_every_assign(self) -> bool {
+        self == LoneCoordinator::Never
+    }
+
     /// Returns whether `poll` of a consumer with manual assignment waits until the group coordinator is known.
     pub fn is_awaited(self) -> bool {
         self == LoneCoordinator::AtEveryPoll

@@ -153,6 +153,7 @@ impl Error {
                 let (class, cause) = ("RetriableCommitFailedException", Error::of_commit(error, era));
                 Error { class: class.to_owned(), message: format!("{class}: {cause}"), ..cause }
             }
+            Thrown::Disconnected => Error::of_commit(CommitError::Disconnected, era),
             Thrown::Unexpected(error) => Error::unexpected(error, era),
             Thrown::Listener => Error {
                 origin: Origin::Listener,

@@ -3,7 +3,7 @@
 use super::error::{Error, ErrorKind};
 use super::process::{ClientNode, Process, Reply, Request};
 use kafka::common::calls::Returned;
-use kafka::ids::{Topic, TopicPartition};
+use kafka::ids::TopicPartition;
 use kafka::time::Micros;
 use simulator::language::check::settings::{check_own_client, remove_foreign_settings};
 use simulator::language::grammar::step::calls::{ADMIN, Method, NewClient, OwnKind};
@@ -79,13 +79,7 @@ impl Client {
                 format!("IllegalStateException: {} is closed", self.name),
             ));
         }
-        match method.topics().iter().find(|topic| !Topic::is_legal_name(topic)) {
-            Some(topic) => Err(Error::new(
-                ErrorKind::InvalidTopic,
-                format!("InvalidTopicException: `{topic}` is not a valid name"),
-            )),
-            None => Ok(method),
-        }
+        Ok(method)
     }
 
     /// Closes a producer or a share consumer, unless it is closed.

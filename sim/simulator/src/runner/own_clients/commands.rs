@@ -186,9 +186,6 @@ impl Runner<'_> {
             Some(user) => self.world.start_with_user(node, user),
             None => _ = self.world.start_process(node, EventId::default()),
         }
-        if client.kind == OwnKind::Producer {
-            self.world.submit(node, NodeCommand::UseThreads);
-        }
     }
 
     fn call_producer(&mut self, node: NodeId, number: CallNumber, method: &Method) {

@@ -19,7 +19,6 @@ use crate::language::grammar::words::Partition;
 use crate::language::syntax::problem::{Found, Problem};
 use crate::language::syntax::source::Path;
 use kafka::common::topic_pattern::TopicPattern;
-use kafka::ids::Topic;
 
 /// Who has a method.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -175,14 +174,16 @@ impl Verb<Call> for verb::Call {
             }
             _ => {}
         }
-        if let Some(topic) = call.method.topics().iter().find(|topic| !Topic::is_legal_name(topic)) {
-            return fail("method", Problem::new(format!("`{topic}` is not a valid name for a topic")));
-        }
         match &call.method {
             Method::Subscribe(Subscription { topics, pattern, .. })
                 if topics.is_empty() == pattern.is_none() =>
             {
                 fail("method", Problem::new("expected exactly one of `topics` and `pattern`"))
+            }
+            Method::Subscribe(Subscription { topics, .. })
+                if topics.iter().any(|it| it.trim().is_empty()) =>
+            {
+                fail("method", Problem::new("a subscription cannot have a topic without a name"))
             }
             Method::Subscribe(Subscription { pattern: Some(pattern), .. }) => {
                 TopicPattern::new(pattern).map(drop).or_else(|why| fail("method", Problem::new(why)))

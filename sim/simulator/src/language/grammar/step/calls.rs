@@ -12,18 +12,6 @@ use std::borrow::Cow;
 /// The name by which `call` refers to the admin client.
 pub const ADMIN: &str = "operator";
 
-impl Method {
-    /// Returns the topics that the method names without a partition.
-    pub fn topics(&self) -> &[String] {
-        match self {
-            Method::Send(record) => std::slice::from_ref(&record.topic),
-            Method::Subscribe(subscription) => &subscription.topics,
-            Method::PartitionsFor(topic) => std::slice::from_ref(topic),
-            _ => &[],
-        }
-    }
-}
-
 /// The argument of `call`.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
