@@ -191,6 +191,10 @@ impl ConsumerConfig {
         {
             return Err(values.refuse("group.id", "a name that is not empty, or no `group.id` at all"));
         }
+        if group.instance.as_deref().is_some_and(|id| !crate::ids::Topic::is_legal_name(id)) {
+            let expected = "at most 249 letters, digits, `.`, `_` and `-`, as in the name of a topic";
+            return Err(values.refuse("group.instance.id", expected));
+        }
         if group.id.is_some() && group.heartbeat_interval >= group.session_timeout {
             // Kafka's `Heartbeat` class throws IllegalArgumentException unless the heartbeat interval is less than the
             // session timeout.

@@ -6,6 +6,7 @@ use super::{ApplicationResult, ClientBuilder, ConsumerRecord, Error, ErrorKind};
 use kafka::command::StartAt;
 use kafka::common::calls::Returned;
 use kafka::consumer::membership::RebalanceEvent;
+use kafka::era::Release;
 use kafka::ids::Offset;
 use simulator::language::grammar::step::StartWord;
 use simulator::language::grammar::step::calls::{Method, Subscription};
@@ -16,6 +17,9 @@ use std::fmt;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::time::Duration;
+
+/// Whether a consumer without a `group.id` refuses `enable.auto.commit=true`. Earlier ones have an empty group id.
+const AUTO_COMMIT_NEEDS_GROUP: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 2, 0), true)];
 
 type Listener =
     Rc<dyn for<'a> Fn(&'a Consumer, Rebalance) -> Pin<Box<dyn Future<Output = ApplicationResult> + 'a>>>;
@@ -137,6 +141,11 @@ impl ClientBuilder<Consumer> {
         let is = |setting, value: &str| {
             self.setting(setting).is_some_and(|it| it.trim().eq_ignore_ascii_case(value))
         };
+        let refuses = self.era().release.look_up(AUTO_COMMIT_NEEDS_GROUP) == Some(&true);
+        if refuses && is("enable.auto.commit", "true") && self.setting("group.id").is_none() {
+            let message = "`enable.auto.commit=true` needs a `group.id`; set one, or remove the setting";
+            return Err(Error::new(ErrorKind::Config, message));
+        }
         let runs_callbacks_in_close = is("group.protocol", "consumer") || !is("enable.auto.commit", "false");
         let outsider = self.setting("group.id").map(|group| GroupMetadata {
             group_instance_id: self.setting("group.instance.id"),

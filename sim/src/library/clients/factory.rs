@@ -4,6 +4,7 @@ use super::error::Error;
 use super::handle::{Client, timeout};
 use super::process::Process;
 use super::{Admin, Consumer, Producer, ShareConsumer};
+use kafka::era::Era;
 use kafka::time::{Micros, Time};
 use simulator::language::check::given::{self, of_all_clients};
 use simulator::language::grammar::step::calls::{NewClient, OwnKind};
@@ -149,6 +150,10 @@ impl<C> ClientBuilder<C> {
     pub fn set(mut self, setting: &str, value: impl Display) -> Self {
         self.description.settings.put(setting, Setting(given::of(setting, &value.to_string()).1));
         self
+    }
+
+    pub(super) fn era(&self) -> &Era {
+        &self.process.environment.era
     }
 
     pub(super) fn setting(&self, name: &str) -> Option<String> {

@@ -77,6 +77,10 @@ pub struct Run<'a> {
 
 impl<'a> Run<'a> {
     pub fn new(kafka: Kafka, script: &'a Script, protocol: &'a str) -> Run<'a> {
+        // A step can name only a user that a client has had.
+        for user in script.lines.iter().flat_map(Line::words).filter(|word| key(word) == "sasl.username") {
+            drop(kafka.producer().set("sasl.username", value(user)).create().expect("a producer"));
+        }
         Run {
             kafka,
             script,
