@@ -3,6 +3,7 @@
 
 mod consumer;
 mod producer;
+mod releases;
 mod run;
 mod script;
 mod share_consumer;

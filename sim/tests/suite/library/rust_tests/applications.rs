@@ -361,3 +361,23 @@ fn a_commit_gives_a_position_to_every_partition_that_had_none() {
         });
     });
 }
+
+#[test]
+fn a_blocked_send_holds_its_application_and_no_other() {
+    orders().check(|cluster| {
+        let ends = Rc::new(RefCell::new(Vec::new()));
+        for (name, partition) in [("held", 7), ("free", 0)] {
+            cluster.application(name, ends.clone(), move |kafka, ends| async move {
+                let producer = kafka.producer().set("max.block.ms", 20_000).create()?;
+                let start = kafka.now();
+                producer.send(ProducerRecord::new("orders", "first").partition(partition));
+                producer.send(ProducerRecord::new("orders", "second").partition(partition));
+                kafka.sleep(3 * SECOND).await;
+                ends.borrow_mut().push((name, (kafka.now() - start).as_secs()));
+                Ok(())
+            });
+        }
+        cluster.run_for(60 * SECOND);
+        assert_eq!(*ends.borrow(), [("free", 3), ("held", 43)]);
+    });
+}
