@@ -24,7 +24,8 @@
 //! A client that is dropped ends as if its process had exited: it sends nothing more, and a consumer stays in its group
 //! until its session times out. Call `close` for a clean end. A call whose future is dropped still takes effect.
 //!
-//! Left out: the metadata of a committed offset, `wakeup`, and timeouts for single calls other than `poll`.
+//! Left out: the metadata of a committed offset, `wakeup`, `enforceRebalance`, `listTopics`, `currentLag`, the
+//! producer's `partitionsFor`, and timeouts for single calls other than `poll`.
 
 mod admin;
 mod callbacks;
