@@ -1,4 +1,4 @@
-//! Reports client quotas and quota settings that have no effect in a scenario.
+//! Reports the settings of client quotas that have no effect in a scenario.
 
 use super::names::ClientKind;
 use super::notes::UnusedSetting;
@@ -7,17 +7,6 @@ use crate::language::grammar::step::{Step, bare_steps};
 use kafka::broker::ClientQuota;
 
 impl ValidScenario {
-    /// Returns a warning if the scenario sets `request_percentage`, but does not simulate the thread time of requests.
-    pub(super) fn unmeasured_request_quota(&self) -> Option<String> {
-        (!self.names.has_machines() && self.sets_quota(&[ClientQuota::Request])).then(|| {
-            format!(
-                "warning: {file}: the quota request_percentage has no effect: requests take no thread time unless \
-                 the scenario has a `machines` step or field",
-                file = self.parsed.source.name
-            )
-        })
-    }
-
     /// Returns each setting that only client quotas use, if the scenario has no client quota.
     pub(super) fn unused_quota_settings(&self) -> Vec<UnusedSetting> {
         let cluster = &self.scenario().cluster;
@@ -33,17 +22,16 @@ impl ValidScenario {
         );
         if given.is_empty()
             || ["quota.producer.default", "quota.consumer.default"].iter().any(of_brokers)
-            || self.sets_quota(ClientQuota::ALL)
+            || self.sets_quota()
         {
             return Vec::new();
         }
         given.iter().map(|name| UnusedSetting::new(name, "the scenario sets no client quota")).collect()
     }
 
-    /// Returns whether any step of the scenario sets one of the given client quotas.
-    fn sets_quota(&self, quotas: &[ClientQuota]) -> bool {
-        let sets_any =
-            |step: &Step| matches!(step, Step::SetQuota(set) if quotas.iter().any(|quota| set.sets(*quota)));
+    /// Returns whether any step of the scenario sets a client quota.
+    fn sets_quota(&self) -> bool {
+        let sets_any = |step: &Step| matches!(step, Step::SetQuota(set) if ClientQuota::ALL.iter().any(|quota| set.sets(*quota)));
         bare_steps(&self.scenario().steps).into_iter().any(sets_any)
     }
 }

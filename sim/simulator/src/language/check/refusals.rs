@@ -8,7 +8,9 @@ use crate::language::grammar::step::Step;
 use crate::language::grammar::step::calls::{Call, Method};
 use crate::language::grammar::words::{Setting, Table};
 use crate::language::syntax::problem::{Found, Problem};
+use crate::language::syntax::slips::MACHINES;
 use crate::language::syntax::source::Path;
+use kafka::broker::ClientQuota;
 use kafka::config::{self, BrokerConfig, ConfigKind, Refusal, SettingClass};
 use kafka::era::Era;
 
@@ -85,6 +87,22 @@ pub(super) fn of_protocol_versions<'a>(
         .help("two simulated brokers use the newest requests that both know, whatever the setting says")
         .help("remove the setting, or set it only after all brokers have been upgraded");
     Some((broker, problem))
+}
+
+/// Returns the error for a refused quota, or for a refused setting in the call of a Rust test.
+pub(super) fn of_step(step: &Step, start: Start<'_>, path: &Path) -> Option<Found> {
+    match step.bare() {
+        Step::Call(call) => of_call(call, start, &path.key("call")),
+        Step::SetQuota(set) if set.sets(ClientQuota::Request) && !start.names.has_machines() => {
+            let name = ClientQuota::Request.name();
+            let problem = Problem::new(format!("Trial does not simulate `{name}` without `machines`"))
+                .label("not simulated")
+                .help("requests take no thread time on a broker with unlimited hardware")
+                .help(MACHINES);
+            Some((path.key("set_quota").key("settings").key(name), problem))
+        }
+        _ => None,
+    }
 }
 
 /// Returns the error for the first refused setting in a call of a Rust test. `path` is the argument of the step.

@@ -371,9 +371,7 @@ impl SettingsCheck<'_> {
     }
 
     fn step(&mut self, step: &Step, path: &Path) -> Result<(), Found> {
-        if let Step::Call(call) = step.bare()
-            && let Some((path, problem)) = refusals::of_call(call, self.start, &path.key("call"))
-        {
+        if let Some((path, problem)) = refusals::of_step(step, self.start, path) {
             self.check.refuse(path, problem);
         }
         step.settings(self, path)

@@ -12,14 +12,9 @@ impl ValidScenario {
     /// - The reader of the file has left a note.
     /// - A scenario step cannot have an effect.
     /// - The file overrides a release-specific Kafka behaviour, but the override cannot have an effect.
-    /// - The file sets a `request_percentage` quota, but does not simulate the thread time of requests.
     pub fn warnings(&self) -> Vec<String> {
         let note = self.parsed.remarks.note.clone().filter(|_| !self.is_changed);
-        note.into_iter()
-            .chain(self.step_without_effect())
-            .chain(self.ignored_rule())
-            .chain(self.unmeasured_request_quota())
-            .collect()
+        note.into_iter().chain(self.step_without_effect()).chain(self.ignored_rule()).collect()
     }
 
     fn step_without_effect(&self) -> Option<String> {

@@ -54,6 +54,7 @@ fn a_refused_setting_is_reported_at_its_own_line() {
         ("remote.storage.enable", json!({ "create_topic": { "topic": "u", "remote.storage.enable": true } })),
         ("group.max.size", json!({ "rolling_restart": { "of": "brokers", "settings": of_broker } })),
         ("partitioner.class", json!({ "restart_with": { "node": "producer-1", "settings": of_producer } })),
+        ("request_percentage", json!({ "set_quota": { "settings": { "request_percentage": 1 } } })),
         ("partitioner.class", json!({ "call": { "by": "shop-producer", "method": create } })),
     ] {
         let line = validated("4.4", &json!({}), std::slice::from_ref(&step)).expect_err(name);
