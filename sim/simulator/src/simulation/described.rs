@@ -99,7 +99,10 @@ impl World {
     }
 
     fn client(&self, node: NodeId, channel: Channel) -> Client {
-        Client { node, channel, is_broker: matches!(*self.nodes.slot(node).process, Process::Broker(_)) }
+        let process = &*self.nodes.slot(node).process;
+        let (is_broker, is_tool) =
+            (matches!(process, Process::Broker(_)), matches!(process, Process::Operator(_)));
+        Client { node, channel, is_broker, is_tool }
     }
 
     fn server(&mut self, node: NodeId) -> &mut BrokerMachine {

@@ -463,11 +463,11 @@ fn every_setting_of_the_newest_release_is_in_exactly_one_class() {
             counts[index] += 1;
             let class =
                 |value: &str| class_of(kind, &era(version), name, value).expect("4.4 has the setting");
-            let default =
-                if default == "null" { String::new() } else { default.replace(['[', ']', '\''], "") };
-            assert!(!matches!(class(&default), SettingClass::Refused(_)), "{kind:?} {name}={default}");
+            // A default that is Java's null cannot be written.
+            let default = (default != "null").then(|| class(&default.replace(['[', ']', '\''], "")));
+            assert!(!matches!(default, Some(SettingClass::Refused(_))), "{kind:?} {name}");
             match index {
-                0 => assert_eq!(class(&default), SettingClass::Modelled, "{kind:?} {name}"),
+                0 => assert!(default.is_none_or(|class| class == SettingClass::Modelled), "{kind:?} {name}"),
                 1 => assert!(matches!(class("7"), SettingClass::Harmless { .. }), "{kind:?} {name}"),
                 _ => assert!(matches!(class("7"), SettingClass::Refused(_)), "{kind:?} {name}"),
             }

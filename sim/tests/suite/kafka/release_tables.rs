@@ -22,10 +22,12 @@ const DATA: &[(&str, &[&str])] = &[
     (
         "which settings exist or are dynamic, their defaults, and the values that are valid with those defaults",
         &[
+            "src/config/class.rs",
             "src/config/consumer.rs",
             "src/config/definition.rs",
             "src/config/dynamic.rs",
             "src/config/internal.rs",
+            "src/config/partitioner.rs",
             "src/config/producer.rs",
             "src/config/security.rs",
             "src/config/threads.rs",

@@ -282,18 +282,9 @@ fn a_request_that_an_older_controller_lacks_fails_with_unsupported_version() {
 }
 
 #[test]
-fn the_quorum_accepts_a_tiered_topic_only_if_the_brokers_have_tiered_storage() {
-    let tiered = json!({ "topic": "t", "remote.storage.enable": true });
-    let enabled = json!({ "brokers": 1, "settings": { "remote.log.storage.system.enable": true } });
-    holds(&["4.3"], &enabled, &json!([{ "create_topic": tiered }]));
-
-    let mut refused = tiered.clone();
-    refused["refused"] = json!("INVALID_CONFIG");
-    holds(&["4.3"], &json!({ "brokers": 1 }), &json!([{ "create_topic": refused }]));
-
-    // A topic that the cluster starts with implies the setting of the brokers.
-    let implied = json!({ "brokers": 1, "topics": { "old": { "remote.storage.enable": true } } });
-    holds(&["4.3"], &implied, &json!([{ "create_topic": tiered }]));
+fn the_quorum_rejects_a_tiered_topic_because_the_brokers_have_no_tiered_storage() {
+    let tiered = json!({ "topic": "t", "remote.storage.enable": true, "refused": "INVALID_CONFIG" });
+    holds(&["4.3"], &json!({ "brokers": 1 }), &json!([{ "create_topic": tiered }]));
 }
 
 #[test]

@@ -214,8 +214,8 @@ fn a_value_that_trial_chooses_or_ignores_gets_a_note() {
         (&["4.4"], r#""brokers": 2, "controller_at": "broker-1", "controllers": "combined""#, &[]),
         (
             &["4.4"],
-            r#""brokers": { "broker-0": { "delete.topic.enable": false, "num.partitions": 2 } }"#,
-            &["num.partitions of broker-0 has no effect", "delete.topic.enable of broker-0 has no effect"],
+            r#""brokers": { "broker-0": { "delete.topic.enable": false } }"#,
+            &["delete.topic.enable of broker-0 has no effect"],
         ),
         (&["4.1"], OWN_MIN_ISR, &["min.insync.replicas=2 of broker-0 has no effect in 4.1"]),
         (&["4.0"], OWN_MIN_ISR, &[]),

@@ -138,7 +138,12 @@ impl BrokerMachine {
         self.close_excess_connections();
         while let Some(&id) = self.acceptor.backlog.front() {
             let allowed_at = self.acceptor.allowed_at(id, self.config.max_connection_creation_rate, self.now);
-            if self.acceptor.open >= u64::from(self.config.max_connections) {
+            if self
+                .config
+                .max_connections
+                .checked_sub(1)
+                .is_none_or(|others| self.has_more_connections_than(others))
+            {
                 return self.report_limit("max.connections");
             }
             if allowed_at > self.now {
@@ -160,12 +165,21 @@ impl BrokerMachine {
         }
     }
 
+    /// Returns the connections that count towards `max.connections`. Those of the operator do not: the simulated one
+    /// keeps them open, whereas each of Kafka's tools ends after its work.
+    fn limited_connections(&self) -> impl Iterator<Item = (&ConnectionId, &Peer)> {
+        let is_accepted = |peer: &Peer| peer.processor.is_some_and(|processor| processor != CONTROL_PLANE);
+        self.peers.iter().filter(move |(_, peer)| is_accepted(peer) && !peer.client.is_tool)
+    }
+
+    fn has_more_connections_than(&self, limit: u32) -> bool {
+        self.acceptor.open > u64::from(limit) && self.limited_connections().count() > limit as usize
+    }
+
     fn close_excess_connections(&mut self) {
-        while self.acceptor.open > u64::from(self.config.max_connections) {
-            let is_counted = |peer: &Peer| peer.processor.is_some_and(|processor| processor != CONTROL_PLANE);
-            let counted = self.peers.iter().filter(|(_, peer)| is_counted(peer));
-            let (&id, _) =
-                counted.min_by_key(|(_, peer)| peer.last_used).expect("an open connection is tracked");
+        while self.has_more_connections_than(self.config.max_connections) {
+            let oldest = self.limited_connections().min_by_key(|(_, peer)| peer.last_used);
+            let (&id, _) = oldest.expect("there are more connections than the limit");
             self.close(id, "max.connections");
         }
     }

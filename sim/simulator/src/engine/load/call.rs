@@ -17,6 +17,8 @@ pub(crate) struct Client {
     pub node: NodeId,
     pub channel: Channel,
     pub is_broker: bool,
+    /// Whether the client is the operator's tools.
+    pub is_tool: bool,
 }
 
 /// An incoming connection.
