@@ -10,10 +10,13 @@
 //! In a KRaft cluster, all tools send requests to brokers (`controller_request`). In a ZooKeeper cluster, a tool does
 //! so if it never had a ZooKeeper mode, as for unclean elections, and for reassignments (rule `reassignment-tool`).
 //!
+//! The admin client of a Rust test is a node of its own (`admin_client`).
+//!
 //! Left out: the `--bootstrap-server` mode that other tools gained in ZooKeeper clusters. In that mode a broker makes
 //! the ZooKeeper changes that these tools make directly.
 
 pub(crate) mod add_partitions;
+mod admin_client;
 mod at_coordinators;
 mod at_leader;
 pub(crate) mod config_alteration;
@@ -32,6 +35,7 @@ pub(crate) mod tool;
 pub(crate) mod topic_config;
 pub(crate) mod topic_name;
 
+pub use admin_client::{AdminClient, AdminError, AdminResult, Answer};
 pub use new_topic::MAX_PARTITIONS;
 pub use topic_name::validate as validate_topic_name;
 

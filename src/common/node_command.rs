@@ -7,7 +7,7 @@ use crate::ids::{BrokerId, DirectoryId, NodeId, Offset, ProducerIdAndEpoch, Topi
 use crate::messages::Request;
 use crate::messages::alter_replica_log_dirs::AlterReplicaLogDirsRequest;
 use crate::messages::update_features::UpgradeType;
-use crate::time::Timestamp;
+use crate::time::{Micros, Timestamp};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -60,6 +60,15 @@ pub enum NodeCommand {
     SetApplication(Arc<ApplicationBehaviour>),
     /// Consumer: execute a call of a test's own code. The previous call must have ended.
     Call(CallNumber, ConsumerCall),
+    /// Admin client: start a call of a test's own code, beside any others.
+    CallAdmin {
+        /// The number under which the client reports the result.
+        number: CallNumber,
+        /// The requests of the call. The client finds their brokers, and fills in their timeouts.
+        requests: Vec<Request>,
+        /// How long the call may take, in place of `default.api.timeout.ms`.
+        timeout: Option<Micros>,
+    },
     /// Producer: send all batches without waiting for `linger.ms`, until none is left.
     Flush,
     /// Admin tool: send one request to a broker or a controller, and keep its response.

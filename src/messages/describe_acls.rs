@@ -17,7 +17,7 @@ pub const VERSIONS: &[(Release, i16)] = &[
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct DescribeAclsRequest {
     /// Which ACLs to list.
-    pub(crate) filter: AclFilter,
+    pub filter: AclFilter,
 }
 
 /// A DescribeAcls response.
@@ -28,7 +28,7 @@ pub struct DescribeAclsResponse {
     /// The message of the error.
     pub message: &'static str,
     /// The ACLs that the filter selects.
-    pub(crate) acls: Vec<Acl>,
+    pub acls: Vec<Acl>,
 }
 
 impl super::Message for DescribeAclsRequest {

@@ -131,6 +131,7 @@ final class Run {
             case "producer" -> new ProducerCalls(settings(name, kind, words), this);
             case "consumer" -> new ConsumerCalls(name, settings(name, kind, words), this);
             case "share-consumer" -> new ShareCalls(settings(name, kind, words));
+            case "admin" -> new AdminCalls(settings(name, kind, words));
             default -> start(named(kind), words);
         };
         created.add(client);

@@ -1,7 +1,7 @@
 //! The processes of a simulated cluster, with read access for checkers, scenario conditions and reports.
 
 use super::control_plane::{Agreed, ControlPlane};
-use kafka::admin::Operator;
+use kafka::admin::{AdminClient, Operator};
 use kafka::broker::Broker;
 use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::consumer::Consumer;
@@ -34,6 +34,8 @@ pub enum Process {
     Consumer(Box<Consumer>),
     /// The operator's admin tools.
     Operator(Box<Operator>),
+    /// The admin client of a Rust test.
+    Admin(Box<AdminClient>),
     /// A custom process, defined by a test.
     Custom(Box<dyn CustomProcess>),
 }
@@ -43,6 +45,11 @@ impl Process {
     #[inline]
     pub(crate) fn is_client(&self) -> bool {
         matches!(self, Process::Producer(_) | Process::Consumer(_))
+    }
+
+    #[inline]
+    pub(crate) fn is_admin_client(&self) -> bool {
+        matches!(self, Process::Admin(_))
     }
 
     /// Returns the KRaft controller and its Raft client, if this process is a dedicated controller or a combined node.

@@ -58,6 +58,8 @@ pub enum NodeKind {
     Consumer(ConsumerConfig),
     /// The operator's admin tools.
     Operator,
+    /// The admin client of a Rust test.
+    Admin,
 }
 
 impl NodeKind {

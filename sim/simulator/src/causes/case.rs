@@ -139,10 +139,10 @@ impl Case {
         let clients = ready.names.simulated_clients().map(|it| (it.name.clone(), it.spec.clone()));
         plan.cluster.clients = Table(clients.collect());
         for step in &mut plan.steps {
-            if let Step::Call(Call { by, method: Method::Create(created), .. }) = step.bare_mut() {
-                created
-                    .settings
-                    .clone_from(&ready.names.client(by).expect("the step names it").spec.settings);
+            if let Step::Call(Call { by, method: Method::Create(created), .. }) = step.bare_mut()
+                && let Some(client) = ready.names.client(by)
+            {
+                created.settings.clone_from(&client.spec.settings);
             }
         }
         Ok(Case { plan, ..self.clone() })

@@ -132,7 +132,7 @@ pub fn names_of(process: &Process) -> Vec<&'static str> {
         Process::Broker(broker) if broker.metadata_log().is_some() => of_brokers(true),
         Process::Broker(_) => of_brokers(false),
         Process::Controller(_) => of_controllers(),
-        Process::ZooKeeper(_) | Process::Operator(_) | Process::Custom(_) => Vec::new(),
+        Process::ZooKeeper(_) | Process::Operator(_) | Process::Admin(_) | Process::Custom(_) => Vec::new(),
     }
 }
 

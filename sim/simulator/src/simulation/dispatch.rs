@@ -15,6 +15,7 @@ impl Process {
             Process::Producer(producer) => producer.step(input, env),
             Process::Consumer(consumer) => consumer.step(input, env),
             Process::Operator(operator) => operator.step(input, env),
+            Process::Admin(admin) => admin.step(input, env),
             Process::Custom(custom) => custom.step(input, env),
         }
     }
@@ -29,6 +30,7 @@ impl Process {
             Process::Producer(producer) => producer.deadline(),
             Process::Consumer(consumer) => consumer.deadline(),
             Process::Operator(operator) => operator.deadline(),
+            Process::Admin(admin) => admin.deadline(),
             Process::Custom(custom) => custom.deadline(),
         }
     }

@@ -45,7 +45,7 @@ use crate::metrics::Metrics;
 use crate::programs::Programs;
 use crate::story::recorder::Recorder;
 use crate::story::timeline::{Timeline, TimelineContext};
-use kafka::admin::Operator;
+use kafka::admin::{AdminClient, Operator};
 use kafka::broker::Broker;
 use kafka::collections::{Collect, SortedMap};
 use kafka::command::NodeCommand;
@@ -395,12 +395,13 @@ fn process_maker(spec: &WorldSpec) -> impl Fn(NodeId, &NodeSpec) -> Process + us
     }
 }
 
-/// Returns the client id of each producer and consumer: its `client.id`, or else its name.
+/// Returns the client id of each client: its `client.id`, or else its name.
 fn client_ids(spec: &WorldSpec) -> BTreeMap<NodeId, Arc<str>> {
     let client_id = |(index, node): (usize, &NodeSpec)| {
         let own = match &node.kind {
             NodeKind::Producer(config) => config.client_id.clone(),
             NodeKind::Consumer(config) => config.group.client.clone(),
+            NodeKind::Admin => None,
             _ => return None,
         };
         Some((NodeId(index as u16), own.unwrap_or_else(|| node.name.as_str().into())))
@@ -460,6 +461,9 @@ fn process(node: NodeId, spec: &NodeSpec, brokers: &[NodeId], quorum: Option<&Ar
         }
         NodeKind::Consumer(config) => {
             Process::Consumer(Box::new(Consumer::new(config.clone(), era, brokers.to_vec())))
+        }
+        NodeKind::Admin => {
+            Process::Admin(Box::new(AdminClient::new(&era, quorum.is_none(), brokers.to_vec())))
         }
         NodeKind::Operator => Process::Operator(Box::new(match quorum {
             Some(_) => Operator::in_quorum(era, brokers.to_vec()),

@@ -64,7 +64,7 @@ impl World {
                 Process::Operator(operator) => operator.shift_phases(now, &phase),
                 // When a scenario starts, periodic timers get random offsets. A dedicated KRaft controller needs no
                 // offsets, because its Raft timeouts are already random.
-                Process::Controller(_) | Process::Custom(_) => {}
+                Process::Controller(_) | Process::Admin(_) | Process::Custom(_) => {}
             }
             let machine = &mut self.kernel.machines[index];
             machine.disk.looks_in_step_with(Time(phase(Periodic::WriteBack, LOOKS_EVERY).0));

@@ -387,7 +387,8 @@ impl World {
         let network = &mut self.kernel.network;
         let new = network.notify_connected(connection);
         let (to, channel) = new.or_else(|| network.as_opened(connection))?;
-        let is_client = self.nodes.slot(node).process.is_client();
+        let is_client =
+            self.nodes.slot(node).process.is_client() || self.nodes.slot(node).process.is_admin_client();
         let is_delayed = self.nodes.slot(to).status == Status::Paused
             || self.kernel.machines[usize::from(to.0)].server.is_some();
         let event = if new.is_some() && is_client && is_delayed {

@@ -130,7 +130,7 @@ fn faults(model: &ViewModel<'_>) -> Vec<Value> {
 fn is_client(world: &World, node: NodeId) -> bool {
     matches!(
         *world.nodes.slot(node).process,
-        Process::Producer(_) | Process::Consumer(_) | Process::Operator(_)
+        Process::Producer(_) | Process::Consumer(_) | Process::Operator(_) | Process::Admin(_)
     )
 }
 
@@ -145,7 +145,7 @@ fn node(model: &ViewModel<'_>, slot: &NodeSlot, statuses: &Series<Status>) -> Va
         Process::Controller(server) => ("controller", Some(server.id().0)),
         Process::Producer(_) => ("producer", None),
         Process::Consumer(_) => ("consumer", None),
-        Process::Operator(_) => ("operator", None),
+        Process::Operator(_) | Process::Admin(_) => ("operator", None),
         Process::Custom(_) => ("process", None),
     };
     let rack = match &*slot.process {

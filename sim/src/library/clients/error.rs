@@ -1,5 +1,6 @@
 //! The error of a client's call, which stands for the exception of Kafka's Java client.
 
+use kafka::admin::AdminError;
 use kafka::command::{ClientError, CommitError};
 use kafka::common::calls::Thrown;
 use kafka::era::Era;
@@ -70,6 +71,8 @@ pub enum ErrorKind {
     TopicExists,
     /// A setting is unknown, or has an invalid value.
     Config,
+    /// The release of a broker lacks the API of the call, or a version that can carry its arguments.
+    UnsupportedVersion,
     /// An argument is invalid.
     IllegalArgument,
     /// The client cannot take this call in its present state.
@@ -129,6 +132,7 @@ impl Error {
     pub(in crate::library) fn of_failure(failure: Failure, era: &Era) -> Error {
         match failure {
             Failure::Thrown(thrown) => Error::of_thrown(thrown, era),
+            Failure::Admin(error) => Error::of_admin(error, era),
             Failure::Refused(refusal) => {
                 let code = refusal.newest_name();
                 let message = format!("{code}: {}", refusal.message);
@@ -143,6 +147,33 @@ impl Error {
         let kind = if is_fenced { ErrorKind::ProducerFenced } else { kind_of(error) };
         let class = exceptions::class(ClientError::Kafka(error), era);
         Error { code: Some(error.newest_name()), class: class.clone(), ..Error::new(kind, class) }
+    }
+
+    /// Adds a broker's message, or the name of what the error concerns.
+    pub(super) fn about(self, detail: &str) -> Error {
+        if detail.is_empty() {
+            self
+        } else {
+            Error { message: format!("{}: {detail}", self.message), ..self }
+        }
+    }
+
+    /// Returns the plain `KafkaException` whose cause is this error.
+    pub(super) fn wrapped(self) -> Error {
+        Error { code: self.code, ..Error::new(ErrorKind::Other, format!("KafkaException: {}", self.message)) }
+    }
+
+    fn of_admin(error: AdminError, era: &Era) -> Error {
+        match error {
+            AdminError::Api(refusal) => Error::of_code(refusal.error, era).about(&refusal.message),
+            AdminError::NoBrokerList => Error::of_code(ErrorCode::REQUEST_TIMED_OUT, era)
+                .about("no broker has listed the brokers")
+                .wrapped(),
+            AdminError::BrokerNotListed(broker) => Error::new(
+                ErrorKind::IllegalArgument,
+                format!("IllegalArgumentException: broker {broker} is no longer in the client's metadata"),
+            ),
+        }
     }
 
     fn of_thrown(thrown: Thrown, era: &Era) -> Error {
@@ -272,6 +303,7 @@ fn kind_of(error: ErrorCode) -> ErrorKind {
         ErrorCode::INVALID_TOPIC_EXCEPTION => ErrorKind::InvalidTopic,
         ErrorCode::TOPIC_ALREADY_EXISTS => ErrorKind::TopicExists,
         ErrorCode::INVALID_CONFIG => ErrorKind::Config,
+        ErrorCode::UNSUPPORTED_VERSION => ErrorKind::UnsupportedVersion,
         _ => ErrorKind::Other,
     }
 }

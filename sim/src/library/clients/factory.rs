@@ -44,7 +44,7 @@ impl Kafka {
 
     /// Returns an admin client.
     pub fn admin(&self) -> Admin {
-        Admin(Client::admin(&self.0))
+        Admin::start(&self.0)
     }
 
     /// Returns a builder with the settings that the test has made for all clients of a kind.

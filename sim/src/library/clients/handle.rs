@@ -57,8 +57,10 @@ impl Client {
             client
         } else {
             let name = unused_name(&process.name, description.kind, &nodes);
-            check_own_client(&environment.scenario, &environment.era, &name, &description)
-                .map_err(|problem| Error::of_problem(ErrorKind::Config, &problem))?;
+            if description.kind != OwnKind::Admin {
+                check_own_client(&environment.scenario, &environment.era, &name, &description)
+                    .map_err(|problem| Error::of_problem(ErrorKind::Config, &problem))?;
+            }
             let client = Client::named(name.clone(), process);
             nodes.push(ClientNode {
                 name,
@@ -130,7 +132,11 @@ impl Drop for Client {
 
 /// Returns a name such as `billing-consumer`, or `billing-consumer-2` if that is taken.
 fn unused_name(application: &str, kind: OwnKind, nodes: &[ClientNode]) -> String {
-    let kind = if kind == OwnKind::Producer { "producer" } else { "consumer" };
+    let kind = match kind {
+        OwnKind::Producer => "producer",
+        OwnKind::Consumer | OwnKind::ShareConsumer => "consumer",
+        OwnKind::Admin => "admin",
+    };
     let mut name = format!("{application}-{kind}");
     let mut number = 1;
     while nodes.iter().any(|node| node.name == name) {

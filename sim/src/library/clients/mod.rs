@@ -1,8 +1,8 @@
 //! Clients that a test's own code calls: a [`Producer`], a [`Consumer`], a [`ShareConsumer`] and an [`Admin`] client.
 //!
-//! They have the calls of Kafka's Java clients, and drive the simulated clients of the cluster's release. A [`Kafka`]
-//! creates them. An [application](crate::Cluster::application) awaits their calls, and the test's body passes them to
-//! [`block_on`](crate::Cluster::block_on). A partition is written as in `orders-0`.
+//! They have the calls of Kafka's Java clients that tests need, and drive the simulated clients of the cluster's
+//! release. A [`Kafka`] creates them. An [application](crate::Cluster::application) awaits their calls, and the test's
+//! body passes them to [`block_on`](crate::Cluster::block_on). A partition is written as in `orders-0`.
 //!
 //! ```
 //! use std::time::Duration;
@@ -25,9 +25,10 @@
 //! until its session times out. Call `close` for a clean end. A call whose future is dropped still takes effect.
 //!
 //! Left out: the metadata of a committed offset, `wakeup`, `enforceRebalance`, `listTopics`, `currentLag`, the
-//! producer's `partitionsFor`, and timeouts for single calls other than `poll`.
+//! producer's `partitionsFor`, and timeouts for single calls of a producer or a consumer other than `poll`. The admin
+//! client lacks the calls for quotas, credentials, tokens, log directories, features, the quorum and share groups.
 
-mod admin;
+mod administration;
 mod callbacks;
 mod consumer;
 mod error;
@@ -38,7 +39,13 @@ mod producer;
 mod records;
 mod share_consumer;
 
-pub use admin::{ActiveProducer, Admin, NewTopic, PartitionState, Reassignment};
+pub use administration::{
+    AclBinding, AclBindingFilter, AclOperation, AclPermissionType, ActiveProducer, Admin, AlterConfigOp,
+    ClusterDescription, ConfigEntry, ConfigResource, ConfigSource, ConsumerGroupDescription, ElectionType,
+    GroupListing, GroupType, IsolationLevel, ListedOffset, MemberDescription, NewTopic, Node, OffsetSpec,
+    PartitionState, PatternFilter, PatternType, Reassignment, ResourceType, TopicDescription,
+    TopicPartitionInfo, TransactionDescription, TransactionListing,
+};
 pub use consumer::{Consumer, GroupMetadata, Rebalance};
 pub use error::{Error, ErrorKind};
 pub use factory::{ClientBuilder, Kafka};

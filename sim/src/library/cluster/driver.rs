@@ -13,7 +13,6 @@ use kafka::time::{Micros, Time};
 use simulator::base::facts::EventId;
 use simulator::base::layout::harmless_page;
 use simulator::causes::failure::Failure;
-use simulator::language::grammar::step::calls::OwnKind;
 use simulator::language::grammar::step::{PATIENCE, Step};
 use simulator::language::grammar::words::{LONGEST_SPAN, Span};
 use simulator::language::syntax::problem::Problem;
@@ -120,7 +119,7 @@ impl<'a> Cluster<'a> {
 
     pub(super) fn has_own_consumer(&self) -> bool {
         self.executor.as_ref().is_some_and(|executor| {
-            executor.environment.nodes.borrow().iter().any(|node| node.description.kind != OwnKind::Producer)
+            executor.environment.nodes.borrow().iter().any(|node| node.description.kind.is_consumer())
         })
     }
 

@@ -102,7 +102,7 @@ impl Application {
             return self.watch.seen.contains(&moment);
         }
         let has_producer = self.clients.iter().any(|(_, client)| client.kind == OwnKind::Producer);
-        let has_consumer = self.clients.iter().any(|(_, client)| client.kind != OwnKind::Producer);
+        let has_consumer = self.clients.iter().any(|(_, client)| client.kind.is_consumer());
         match moment {
             Moment::AfterPoll | Moment::BeforeCommit | Moment::AfterCommit | Moment::BeforeNextPoll => {
                 has_consumer

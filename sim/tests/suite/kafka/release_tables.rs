@@ -8,6 +8,7 @@ const DATA: &[(&str, &[&str])] = &[
     (
         "which APIs, operations and enum values exist",
         &[
+            "src/admin/admin_client/versions.rs",
             "src/admin/at_leader.rs",
             "src/common/acl.rs",
             "src/common/client_quota.rs",

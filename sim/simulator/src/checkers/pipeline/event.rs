@@ -82,7 +82,7 @@ impl Checks {
     }
 
     /// Follows a command that an application or an operator has given to its client.
-    fn on_handed(&mut self, client: NodeId, handed: &Handed) {
+    pub(super) fn on_handed(&mut self, client: NodeId, handed: &Handed) {
         match handed {
             Handed::Deletion(partition, before) => {
                 let committed_log = self.history.committed_log_mut(*partition);

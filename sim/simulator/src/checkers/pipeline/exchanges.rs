@@ -31,6 +31,9 @@ impl Checks {
         }
         self.tap.pass(|| Message::new(exchange, Content::Request(Box::new(request.0.clone())), nodes));
         self.late_heartbeats.on_request(exchange.client, request.0, nodes);
+        if nodes.slot(exchange.client).process.is_admin_client() {
+            self.on_admin_request(exchange, request.0, nodes);
+        }
         match request.0 {
             Request::Produce(produce) => self.ledger.rewritten.on_request(exchange.server, produce, nodes),
             Request::OffsetCommit(commit) => {

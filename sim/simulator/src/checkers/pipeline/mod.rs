@@ -1,5 +1,6 @@
 //! Passes each event to the observation, the accounts and the properties, in that order.
 
+mod admin_requests;
 mod anomaly_reasons;
 mod checkers;
 mod deliveries;

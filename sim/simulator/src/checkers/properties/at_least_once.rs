@@ -73,6 +73,8 @@ struct Work {
     /// forgotten when the group commits another offset, or a member continues from it in the new topic.
     of_deleted_topic: Option<Offset>,
     inherited: Option<Inherited>,
+    /// Whether an operator has deleted the committed offset, so that the group chooses anew where it starts.
+    is_offset_deleted: bool,
 }
 
 /// A first position in a new topic that comes from a position in a deleted one.
@@ -126,6 +128,9 @@ impl Work {
         self.of_deleted_topic.take_if(|offset| *offset == to);
         let to_earliest = resets_to_earliest(node, context.nodes);
         let Some(from) = from else {
+            if std::mem::take(&mut self.is_offset_deleted) {
+                self.on_seek(to);
+            }
             // A group that starts at the end must process what follows, even if its first `poll` comes much later.
             if !to_earliest && !log.is_made_anew {
                 self.start.get_or_insert(to);
@@ -176,6 +181,20 @@ impl AtLeastOnce {
     pub fn on_handed(&mut self, node: NodeId, handed: &Handed) {
         if let Handed::Position(partition) = handed {
             Arc::make_mut(&mut self.pending_seeks).insert((node, *partition));
+        }
+    }
+
+    /// Takes the records before an offset that an operator commits as processed, as after a seek.
+    pub fn on_offset_altered(&mut self, group: &Arc<str>, partition: TopicPartition, offset: Offset) {
+        if let Some(work) = Arc::make_mut(&mut self.work).get_mut(&(group.clone(), partition)) {
+            work.on_seek(offset);
+        }
+    }
+
+    /// Follows an operator's deletion of a group's offsets in these partitions, or with `None` in all.
+    pub fn on_offsets_deleted(&mut self, group: &Arc<str>, partitions: Option<&[TopicPartition]>) {
+        for ((of, partition), work) in Arc::make_mut(&mut self.work) {
+            work.is_offset_deleted |= of == group && partitions.is_none_or(|named| named.contains(partition));
         }
     }
 

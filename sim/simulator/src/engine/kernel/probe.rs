@@ -91,7 +91,7 @@ impl Probe {
             Process::Producer(_) => 3,
             Process::Consumer(_) => 4,
             Process::Operator(_) => 5,
-            Process::Custom(_) => 6,
+            Process::Admin(_) | Process::Custom(_) => 6,
         };
         let request_of = |api: ApiKey| PLAIN.len() + 2 * api as usize;
         let input = match input {

@@ -170,7 +170,7 @@ pub fn role(names: &Names, role: &Role, whom: NodeKinds, path: &Path) -> Result<
         NodeKinds::Processes => "a broker or a client",
         NodeKinds::Nodes => "a node",
     };
-    let is_client = names.client(name).is_some();
+    let is_client = names.client(name).is_some() || names.admin_clients.contains(name);
     let is_controller = names.controllers.iter().any(|controller| controller == name);
     let fits = match whom {
         NodeKinds::Brokers => false,

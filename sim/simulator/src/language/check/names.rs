@@ -129,7 +129,9 @@ pub struct Names {
     pub(crate) added_brokers: Vec<BrokerName>,
     /// The clients that the code of a Rust test creates and calls. They are in `clients` too.
     pub(crate) own_clients: BTreeSet<String>,
-    /// Whether one of them has sent a value that cannot be the name of its record.
+    /// The admin clients of a Rust test. They are in neither of those.
+    pub(crate) admin_clients: BTreeSet<String>,
+    /// Whether one of the own clients has sent a value that cannot be the name of its record.
     pub(crate) has_own_values: bool,
     /// The added brokers and the own clients, in the order of their first steps.
     pub(crate) added_nodes: Vec<String>,

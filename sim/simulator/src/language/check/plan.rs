@@ -102,6 +102,7 @@ pub(crate) fn plan_with(scenario: &Scenario, names: &Names, era: &Era) -> Cluste
         let own = of_node(scenario, era, name);
         let kind = match names.client(name) {
             Some(client) => client_node(scenario, client, &own, &client_settings(client)).expect(CHECKED),
+            None if names.admin_clients.contains(name) => NodeKind::Admin,
             None => {
                 let id = BrokerId(broker_id(name).expect("an added node is a client or a broker"));
                 NodeKind::Broker(Box::new(configs.of(scenario, &own, name, id).expect(CHECKED)))

@@ -158,7 +158,9 @@ impl Runner<'_> {
                     self.minor_heading(&format!("{} {does}", call.by));
                 }
                 self.open_calls(node).all.insert(number);
-                if self.names().is_producer(&call.by) {
+                if let Method::AdminClient(call) = method {
+                    self.call_admin_client(node, number, call);
+                } else if self.names().is_producer(&call.by) {
                     self.call_producer(node, number, method);
                 } else {
                     self.call_consumer(node, number, consumer_call(method));
@@ -180,8 +182,8 @@ impl Runner<'_> {
             shares: client.kind == OwnKind::ShareConsumer,
         });
         self.applications.joined.remove(&node);
-        let entry = client.named(self.world.nodes.name(node));
-        match entry.user() {
+        let entry = (client.kind != OwnKind::Admin).then(|| client.named(self.world.nodes.name(node)));
+        match entry.as_ref().and_then(|entry| entry.user()) {
             _ if self.world.nodes.slot(node).life > 0 => self.world.restart(node),
             Some(user) => self.world.start_with_user(node, user),
             None => _ = self.world.start_process(node, EventId::default()),

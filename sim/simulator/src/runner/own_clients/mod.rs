@@ -3,18 +3,19 @@
 //! A call takes effect at a time at which all earlier events have been handled. It does so in the same way whether the
 //! test makes it or a `call` step repeats it, so both runs have the same hash.
 
+mod admin_client;
+mod admin_requests;
 mod commands;
 
 use super::Runner;
 use crate::base::nodes::{Process, Status};
 use crate::language::grammar::step::Call;
+use kafka::admin::{AdminError, Answer};
 use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::{Delivery, NodeCommand, OperatorError, SendId, TransactionCall};
 use kafka::common::calls::{CallNumber, ConsumerCall, Returned, Thrown};
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::messages::Response;
-use kafka::messages::describe_producers::ProducerState;
-use kafka::messages::list_partition_reassignments::OngoingReassignment;
 use kafka::share::ShareCommand;
 use kafka::time::Time;
 use std::collections::VecDeque;
@@ -29,8 +30,8 @@ pub enum Value {
     OfClient(Returned),
     /// The place of a record that was sent. It has no offset with `acks=0`.
     Written(TopicPartition, Option<Offset>),
-    Reassignments(Vec<OngoingReassignment>),
-    Producers(Vec<ProducerState>),
+    /// The responses to a call of the admin client.
+    Answers(Vec<Answer>),
     Response(Box<Response>),
 }
 
@@ -41,6 +42,7 @@ const NOTHING: Value = Value::OfClient(Returned::Nothing);
 pub enum Failure {
     Thrown(Thrown),
     Refused(OperatorError),
+    Admin(AdminError),
 }
 
 pub type Outcome = Result<Value, Failure>;
@@ -52,8 +54,6 @@ pub struct OwnClients {
     scheduled: VecDeque<(Time, Arc<Call>)>,
     made: u64,
     clients: SortedMap<NodeId, OpenCalls>,
-    /// What the running admin command has printed, which its call returns.
-    printed: Option<Value>,
     /// The admin calls that return a response.
     requests: SortedSet<CallNumber>,
 }
@@ -159,16 +159,6 @@ impl Runner<'_> {
     /// Finds the results that the latest event has brought.
     pub(super) fn collect_results(&mut self) {
         let node = self.world.kernel.node;
-        let own = &mut self.own_clients;
-        if node == self.operator {
-            for (_, delivery) in self.world.deliveries() {
-                match delivery {
-                    Delivery::Moving(moving) => own.printed = Some(Value::Reassignments(moving.clone())),
-                    Delivery::ProducersDescribed(_, all) => own.printed = Some(Value::Producers(all.clone())),
-                    _ => {}
-                }
-            }
-        }
         let is_blocked = self.is_blocked_in_send(node);
         let Some(open) = self.own_clients.clients.get_mut(&node) else { return };
         if std::mem::replace(&mut open.was_blocked, is_blocked)
@@ -187,6 +177,11 @@ impl Runner<'_> {
                 results.push((*number, result.clone().map(Value::OfClient).map_err(Failure::Thrown)));
             }
             open.current.take_if(|current| Some(*current) == of_step.ended);
+        }
+        if let Process::Admin(admin) = &*self.world.nodes.slot(node).process {
+            for (number, result) in admin.call_results() {
+                results.push((*number, result.clone().map(Value::Answers).map_err(Failure::Admin)));
+            }
         }
         for (number, outcome) in results {
             self.end_call(node, number, outcome);
@@ -234,9 +229,8 @@ impl Runner<'_> {
     }
 
     pub(super) fn on_admin_result(&mut self, number: CallNumber, result: Result<(), OperatorError>) {
-        let own = &mut self.own_clients;
-        let mut value = own.printed.take().unwrap_or(NOTHING);
-        if own.requests.remove(&number)
+        let mut value = NOTHING;
+        if self.own_clients.requests.remove(&number)
             && let Process::Operator(operator) = &*self.world.nodes.slot(self.operator).process
             && let Some(response) = operator.response()
         {

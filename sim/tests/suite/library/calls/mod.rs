@@ -1,6 +1,7 @@
 //! Plays the call scripts of `sim/vectors/calls/` with `trial::clients`, and compares each result with that of Kafka's
 //! Java client. The README there describes the scripts.
 
+mod admin;
 mod consumer;
 mod producer;
 mod releases;

@@ -1,5 +1,6 @@
 //! Plays one script under one group protocol.
 
+use super::admin;
 use super::consumer::{Events, ScriptedConsumer};
 use super::producer;
 use super::script::{Line, Script};
@@ -12,7 +13,7 @@ use std::pin::Pin;
 use std::task::Poll;
 use std::time::Duration;
 use trial::Cluster;
-use trial::clients::{ClientBuilder, ConsumerRecord, Error, GroupMetadata, Kafka, Producer};
+use trial::clients::{Admin, ClientBuilder, ConsumerRecord, Error, GroupMetadata, Kafka, Producer};
 
 /// How long `read`, `await` and `wait` go on.
 const PATIENCE: Duration = Duration::from_secs(15);
@@ -27,6 +28,7 @@ enum Named {
     Producer(Producer),
     Consumer(ScriptedConsumer),
     ShareConsumer(ScriptedShareConsumer),
+    Admin(Admin),
     Pending(LaterResult),
     Finished(String),
 }
@@ -165,6 +167,7 @@ impl<'a> Run<'a> {
                 Named::Producer(producer) => producer::call(producer, method, arguments).await,
                 Named::Consumer(scripted) => scripted.call(method, arguments).await,
                 Named::ShareConsumer(scripted) => scripted.call(&self.kafka, method, arguments).await,
+                Named::Admin(admin) => admin::call(admin, method, arguments).await,
                 Named::Pending(_) | Named::Finished(_) => panic!("a pending result has no call {method}"),
             },
         }
@@ -182,6 +185,10 @@ impl<'a> Run<'a> {
                 let builder = self.kafka.share_consumer(&settings.remove("group.id").expect("a group"));
                 Named::ShareConsumer(ScriptedShareConsumer::new(with(builder, &settings).create()?))
             }
+            "admin" => Named::Admin(match settings.get("default.api.timeout.ms") {
+                Some(millis) => self.kafka.admin().with_timeout(words::duration(&format!("{millis}ms"))),
+                None => self.kafka.admin(),
+            }),
             client => Named::Pending(match (&self.names[client], words[0]) {
                 (Named::Producer(producer), "send") => Box::pin(producer::send(producer, &words[1..])),
                 (other, method) => Box::pin(other.consumer().commit_async(method, &words[1..])),

@@ -1,5 +1,6 @@
 //! Tests `trial::cluster`, with which a Rust test drives a cluster step by step.
 
+mod admin;
 mod applications;
 mod failures;
 mod kafka;

@@ -11,6 +11,7 @@ use crate::language::check::size::Size;
 use crate::language::check::worlds::Cluster;
 use crate::language::grammar::cluster::ClientSpec;
 use crate::language::grammar::file::Batches;
+use crate::language::grammar::step::admin_calls::AdminOperation;
 use crate::language::grammar::step::calls::{
     ADMIN, Call, Method, NewClient, OwnKind, SentRecord, Subscription,
 };
@@ -25,7 +26,8 @@ use kafka::common::topic_pattern::TopicPattern;
 enum Receiver {
     AnyClient,
     Only(ClientKind),
-    Admin,
+    AdminClient,
+    Operator,
 }
 
 impl Method {
@@ -40,7 +42,8 @@ impl Method {
             | SendOffsetsToTransaction(_)
             | CommitTransaction
             | AbortTransaction => Receiver::Only(ClientKind::Producer),
-            Admin(_) | AlterPartition(_) | ControlledShutdown(..) => Receiver::Admin,
+            Admin(_) | AlterPartition(_) | ControlledShutdown(..) => Receiver::Operator,
+            AdminClient(_) => Receiver::AdminClient,
             _ => Receiver::Only(ClientKind::Consumer),
         }
     }
@@ -48,7 +51,16 @@ impl Method {
 
 impl OwnKind {
     pub fn of_client(self) -> ClientKind {
-        if self == OwnKind::Producer { ClientKind::Producer } else { ClientKind::Consumer }
+        match self {
+            OwnKind::Producer => ClientKind::Producer,
+            OwnKind::Consumer | OwnKind::ShareConsumer => ClientKind::Consumer,
+            OwnKind::Admin => unreachable!("an admin client is not among the clients of a scenario"),
+        }
+    }
+
+    /// Returns whether a client of this kind polls for records.
+    pub fn is_consumer(self) -> bool {
+        matches!(self, OwnKind::Consumer | OwnKind::ShareConsumer)
     }
 }
 
@@ -78,7 +90,25 @@ impl NewClient {
         check_share_settings(name, &self.settings)
     }
 
+    fn declare_admin(&self, name: &str, names: &mut Names) -> Result<(), Problem> {
+        if !self.settings.is_empty() {
+            return Err(Problem::new("an admin client has no settings").help("give each call its `timeout`"));
+        } else if names.client(name).is_some() {
+            return Err(Problem::new(format!("another client is already called `{name}`")));
+        }
+        check_client_name(name)?;
+        if names.admin_clients.insert(name.to_owned()) {
+            names.added_nodes.push(name.to_owned());
+        }
+        Ok(())
+    }
+
     fn declare(&self, name: &str, names: &mut Names) -> Result<(), Problem> {
+        if self.kind == OwnKind::Admin {
+            return self.declare_admin(name, names);
+        } else if names.admin_clients.contains(name) {
+            return Err(Problem::new(format!("an admin client is already called `{name}`")));
+        }
         let client = self.named(name);
         let is_share = self.kind == OwnKind::ShareConsumer;
         if let Some(known) = names.client(name) {
@@ -132,6 +162,13 @@ impl Verb<Call> for verb::Call {
             *count = partitions.max(*count);
         };
         match &call.method {
+            Method::AdminClient(admin) => match &admin.operation {
+                AdminOperation::CreateTopics(topics) => {
+                    topics.0.iter().for_each(|(topic, spec)| grow(topic, spec.partition_count()));
+                }
+                AdminOperation::CreatePartitions(topic, total, _) => grow(topic, *total),
+                _ => {}
+            },
             Method::Admin(step) => match &**step {
                 Step::CreateTopic(create) => grow(&create.topic, create.spec.partition_count()),
                 Step::AddPartitions(add) => grow(&add.topic, add.partitions),
@@ -160,14 +197,23 @@ impl Verb<Call> for verb::Call {
             ));
         }
         let kind = names.client(by).filter(|_| names.own_clients.contains(by)).map(|client| client.kind);
+        let is_admin = names.admin_clients.contains(by);
         match (call.method.receiver(), kind) {
-            (Receiver::Admin, _) if by == ADMIN => {}
-            (Receiver::Admin, _) => {
+            (Receiver::Operator, _) if by == ADMIN => {}
+            (Receiver::Operator, _) => {
                 return fail("by", Problem::new(format!("only `{ADMIN}` has this method")));
+            }
+            (Receiver::AnyClient | Receiver::AdminClient, _) if is_admin && call.method != Method::Close => {}
+            (receiver, kind) if is_admin || receiver == Receiver::AdminClient && kind.is_some() => {
+                return fail("method", Problem::new(format!("{by} does not have this method")));
             }
             (_, None) => {
                 let problem = Problem::new(format!("no `call` with the method `create` introduces `{by}`"));
-                return fail("by", problem.near_or_list(by, names.own_clients.iter().map(String::as_str)));
+                return fail(
+                    "by",
+                    problem
+                        .near_or_list(by, names.own_clients.union(&names.admin_clients).map(String::as_str)),
+                );
             }
             (Receiver::Only(wanted), Some(kind)) if wanted != kind => {
                 return fail("method", Problem::new(format!("{by} does not have this method")));
@@ -193,6 +239,15 @@ impl Verb<Call> for verb::Call {
             {
                 fail("method", Problem::new("the timestamp is too large; expected milliseconds since 1970"))
             }
+            Method::AdminClient(admin)
+                if let AdminOperation::AlterConsumerGroupOffsets(_, offsets) = &admin.operation
+                    && let Some((of, offset)) = offsets.iter().find(|(_, offset)| *offset < 0) =>
+            {
+                fail(
+                    "method",
+                    Problem::new(format!("the offset {offset} of {of} is negative; expected 0 or more")),
+                )
+            }
             Method::Admin(step) => check_admin_step(step, names, &path.key("method").key("admin")),
             _ => Ok(()),
         }
@@ -210,6 +265,15 @@ impl Verb<Call> for verb::Call {
 
     fn size(call: &Call, size: &mut Size, names: &Names, path: &Path) -> Result<(), Found> {
         match &call.method {
+            Method::AdminClient(admin) => match &admin.operation {
+                AdminOperation::CreateTopics(topics) => {
+                    topics.0.iter().try_for_each(|(_, spec)| size.topic(&names.with_defaults(spec), path))
+                }
+                AdminOperation::CreatePartitions(_, total, _) => {
+                    size.partitions((*total).max(0) as u64, 1, path)
+                }
+                _ => Ok(()),
+            },
             Method::Admin(step) => step.size(size, names, path),
             _ => Ok(()),
         }

@@ -36,6 +36,12 @@ fn check_change(
         match node {
             Role::Node(name) if name.starts_with("controller-") && !has_quorum(start.scenario, start.era) => {
             }
+            Role::Node(name) if start.names.admin_clients.contains(name) => {
+                let problem = Problem::new(format!(
+                    "{name} is an admin client, which has no release or settings of its own"
+                ));
+                return Err((path.clone(), problem.help("to start it as it was, use `restart`")));
+            }
             Role::Node(name) => check.deployment(name, change, path)?,
             _ => check.deployment(&start.names.brokers[0].name, change, path)?,
         }

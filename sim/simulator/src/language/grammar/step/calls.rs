@@ -1,5 +1,6 @@
 //! The argument of the step `call`: a client, and one of its methods.
 
+use super::admin_calls::AdminCall;
 use super::{StartWord, Step};
 use crate::language::grammar::words::{Partition, Setting, Span, Table};
 use crate::language::syntax::strict::{is_default, objects, words};
@@ -9,7 +10,7 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::borrow::Cow;
 
-/// The name by which `call` refers to the admin client.
+/// The name by which `call` refers to the admin tools.
 pub const ADMIN: &str = "operator";
 
 /// The argument of `call`.
@@ -20,7 +21,7 @@ pub struct Call {
     /// Default: at once.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub at: Option<Span>,
-    /// A client that the method `create` has introduced, or `operator` for the admin client.
+    /// A client that the method `create` has introduced, or `operator` for the admin tools.
     pub by: String,
     /// The method, with its arguments.
     pub method: Method,
@@ -90,6 +91,8 @@ pub enum Method {
     LeaveListener,
     /// The rebalance listener throws an exception.
     ThrowFromListener,
+    /// A call of an admin client.
+    AdminClient(Box<AdminCall>),
     /// The command of an admin step, which Kafka may refuse.
     Admin(Box<Step>),
     /// An AlterPartition request to the controller, in the name of a broker.
@@ -119,6 +122,8 @@ pub enum OwnKind {
     Consumer,
     /// A `KafkaShareConsumer`.
     ShareConsumer,
+    /// An `Admin`.
+    Admin,
 }
 
 /// A record that a Rust test sends.

@@ -6,6 +6,7 @@
 //! `check/verbs/`, and another one executes it in the runner's `steps/`. The compiler demands both.
 
 pub mod admin;
+pub mod admin_calls;
 pub mod applications;
 pub mod calls;
 pub mod client_expectations;
