@@ -271,7 +271,7 @@ notes! {
             from: Vec<BrokerId>,
             /// The new ISR.
             to: Vec<BrokerId>,
-            /// Whether the change is the leader's accepted proposal. Otherwise it has come from the metadata log.
+            /// Whether the leader has proposed the change. Otherwise the controller has made it.
             is_own: bool,
         },
         /// The ISR gained members.
@@ -280,7 +280,7 @@ notes! {
             from: Vec<BrokerId>,
             /// The new ISR.
             to: Vec<BrokerId>,
-            /// Whether the change is the leader's accepted proposal. Otherwise it has come from the metadata log.
+            /// Whether the leader has proposed the change. Otherwise the controller has made it.
             is_own: bool,
             /// The condition that a follower must meet to join the ISR, which depends on the Kafka release (rule
             /// `isr-admission`).

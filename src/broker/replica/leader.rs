@@ -63,6 +63,11 @@ impl IsrProposal {
         let to = isr.iter().copied().filter(|member| !leaving.contains(member)).collect();
         IsrProposal { from: isr.to_vec(), maximal: isr.to_vec(), to }
     }
+
+    /// Returns whether `isr` has the proposed members, in any order.
+    pub(super) fn results_in(&self, isr: &[BrokerId]) -> bool {
+        self.to.len() == isr.len() && self.to.iter().all(|member| isr.contains(member))
+    }
 }
 
 /// The leader's state for one follower (`Replica`).

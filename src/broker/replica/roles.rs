@@ -130,11 +130,13 @@ impl ReplicaManager {
         apply_state(partition, state, topic);
         let leader = partition.leader_mut().expect("only an existing leader is updated");
         let from = leader.isr.clone();
+        // The metadata log can bring the leader's own change before the response does, which is then ignored.
+        let is_own = !keeps_change && leader.pending.as_ref().is_some_and(|it| it.results_in(&state.isr));
         let pending = leader.pending.take().filter(|_| keeps_change);
         leader.update(own, &state.replicas, &state.isr);
         leader.pending = pending;
         if from != state.isr {
-            self.note_isr(tp, from, false, env);
+            self.note_isr(tp, from, is_own, env);
         }
         env.mark(tp);
         self.alter_partition.on_leader_and_isr(tp, self.era.rules.isr_answer);
