@@ -152,7 +152,14 @@ impl DataPlane {
         mut request: OffsetCommitRequest,
         env: &mut Env<'_>,
     ) {
-        let unknown = self.remove_unknown(&mut request.partitions);
+        let mut unknown = Vec::new();
+        for (topic, id) in &request.topic_ids {
+            if self.replicas.metadata.topic_id(*topic) != Some(*id) {
+                let refused = request.partitions.extract_if(.., |it| it.partition.topic == *topic);
+                unknown.extend(refused.map(|it| (it.partition, ErrorCode::UNKNOWN_TOPIC_ID)));
+            }
+        }
+        unknown.extend(self.remove_unknown(&mut request.partitions));
         self.group_coordinator().on_offset_commit(context.requester(), request, unknown, env);
     }
 

@@ -406,6 +406,17 @@ impl Metadata {
         self.topic_ids.get(&topic).copied()
     }
 
+    /// Returns the ids of the topics of these partitions, or none at all if one of them is unknown.
+    pub(crate) fn ids_of_all(
+        &self,
+        partitions: impl Iterator<Item = TopicPartition>,
+    ) -> Vec<(Topic, TopicId)> {
+        let ids = partitions.map(|partition| Some((partition.topic, self.topic_id(partition.topic)?)));
+        let mut ids = ids.collect::<Option<Vec<_>>>().unwrap_or_default();
+        ids.dedup();
+        ids
+    }
+
     /// Returns the topic that had this id in the last Metadata response.
     pub(crate) fn topic_with_id(&self, id: TopicId) -> Option<Topic> {
         self.topic_ids

@@ -173,6 +173,7 @@ impl Consumer {
             instance: member.membership.instance().cloned(),
             retention: None,
             partitions: positions.iter().map(partition).collect(),
+            topic_ids: Vec::new(),
         };
         member.enqueue(request.into(), RequestPurpose::Commit(PendingCommit { commit, offsets, generation }));
         true
@@ -229,7 +230,10 @@ impl Consumer {
                 return self.try_again(sent, CommitError::Kafka(error), env);
             }
             Some(error @ (ErrorCode::UNKNOWN_TOPIC_OR_PARTITION | ErrorCode::UNKNOWN_TOPIC_ID))
-                if tries_again && (member.membership.is_classic() || sent.commit != Commit::BeforeJoin) =>
+                if tries_again
+                    && (member.membership.is_classic()
+                        || sent.commit != Commit::BeforeJoin
+                        || error == ErrorCode::UNKNOWN_TOPIC_ID) =>
             {
                 return self.try_again(sent, CommitError::Kafka(error), env);
             }
@@ -243,9 +247,7 @@ impl Consumer {
                 );
             }
             Some(ErrorCode::REBALANCE_IN_PROGRESS) => Refusal::Rebalance,
-            Some(
-                ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::ILLEGAL_GENERATION | ErrorCode::GROUP_ID_NOT_FOUND,
-            ) => {
+            Some(ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::ILLEGAL_GENERATION) => {
                 let (_, generation) = member.membership.generation();
                 let has_left = generation != sent.generation;
                 let has_moved_on = has_left && member.membership.phase() == Phase::Rejoining;
@@ -350,8 +352,13 @@ impl Consumer {
         }
         member.positions_asked = Some(generation);
         let group = member.membership.group().clone();
-        let request =
-            OffsetFetchRequest { member: None, group, partitions: Some(partitions), require_stable: true };
+        let request = OffsetFetchRequest {
+            member: None,
+            group,
+            partitions: Some(partitions),
+            require_stable: true,
+            topic_ids: Vec::new(),
+        };
         member.enqueue(request.into(), RequestPurpose::Positions(generation));
         Time::NEVER
     }

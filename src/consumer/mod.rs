@@ -206,11 +206,6 @@ impl Consumer {
         self.client.metadata.nodes()
     }
 
-    /// Whether the consumer has not yet received any metadata.
-    pub fn is_bootstrapping(&self) -> bool {
-        self.client.metadata.version() == 0
-    }
-
     /// Returns when the consumer's next metadata update is due.
     pub fn asks_for_metadata_at(&self) -> Time {
         self.client.metadata.due_at()

@@ -14,28 +14,34 @@
 //! offsets in any group state. A fetch that requires stable offsets gets UNSTABLE_OFFSET_COMMIT while the partition has
 //! a pending commit (KIP-447). A commit is pending while it is being appended, or while its transaction is open
 //! (`transactions.rs`). From Kafka 4.0 on, such a fetch instead waits for the commits that are being appended.
+//!
+//! An offset is stored with the id of its topic if the request has that id, or if the broker looks it up. A fetch that
+//! names its topics by id does not return an offset that was stored with another id.
 
 use super::Name;
 use super::coordinator::{GroupCoordinator, OnAppend, Requester};
 use super::metadata::{Group, GroupState};
 use super::records::{Key, OffsetAndMetadata};
 use super::shards::Change;
+use super::topics::Topics;
 use crate::coordinator::{Write, fits_string_field};
-use crate::era::Era;
+use crate::era::{Era, Release};
 use crate::error::ErrorCode;
-use crate::ids::{Offset, ProducerIdAndEpoch, TopicPartition};
+use crate::ids::{Offset, ProducerIdAndEpoch, TopicId, TopicPartition};
 use crate::messages::offset_commit::{
-    HAS_MEMBER_EPOCH, HAS_TOPIC_IDS, OffsetCommitPartition, OffsetCommitRequest, OffsetCommitResponse,
-    REPORTS_UNKNOWN_GROUP,
+    HAS_MEMBER_EPOCH, OffsetCommitPartition, OffsetCommitRequest, OffsetCommitResponse, REPORTS_UNKNOWN_GROUP,
 };
 use crate::messages::offset_fetch::{CommittedOffset, OffsetFetchRequest, OffsetFetchResponse};
-use crate::messages::{Message, Response, txn_offset_commit};
+use crate::messages::{Message, Response};
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
 use crate::rules::group::loading_group::Asks;
 use crate::safety::GroupCheck;
 use crate::time::{Micros, Timestamp};
 use bytes::Bytes;
+
+/// Whether an offset is stored with its topic's id even if OffsetCommit names the topic.
+const ALWAYS_STORES_ID: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(4, 3, 0), true)];
 
 /// An OffsetCommit or TxnOffsetCommit request that the coordinator has validated.
 #[derive(Clone, Debug)]
@@ -48,6 +54,13 @@ pub(super) struct Commit {
 }
 
 impl Commit {
+    /// Gives each accepted offset the id of its topic, unless its record has no room for one.
+    pub fn add_topic_ids(&mut self, topics: &Topics) {
+        for (partition, offset) in self.offsets.iter_mut().filter(|(_, it)| it.expire_timestamp.is_none()) {
+            offset.topic_id = topics.get(partition.topic.name()).map(|info| info.id);
+        }
+    }
+
     /// Returns the records of the accepted offsets.
     pub fn records(&self, group: &Name, era: &Era) -> Vec<(Bytes, Option<Bytes>)> {
         let key = |partition| Key::Offset { group: group.clone(), partition }.write();
@@ -61,21 +74,8 @@ impl Commit {
         coordinator: &mut GroupCoordinator,
         env: &mut Env<'_>,
     ) {
-        // The broker has ids only from the versions of the two APIs that name topics by id.
-        let has_ids = self.requester.version
-            >= if producer.is_some() { txn_offset_commit::HAS_TOPIC_IDS } else { HAS_TOPIC_IDS };
-        let (offsets, era) = (std::mem::take(&mut self.offsets), &coordinator.era);
-        let records = offsets.iter().map(|(partition, offset)| {
-            let id = has_ids
-                .then(|| coordinator.topics().get(partition.topic.name()))
-                .flatten()
-                .map(|info| info.id);
-            (
-                Key::Offset { group: name.clone(), partition: *partition }.write(),
-                Some(offset.write_with_id(era, id)),
-            )
-        });
-        let records = records.collect();
+        let records = self.records(name, &coordinator.era);
+        let offsets = std::mem::take(&mut self.offsets);
         let changes =
             vec![Change::Offsets { group: name.clone(), producer_id: producer.map(|(id, _)| id), offsets }];
         let event = Some(match producer {
@@ -120,7 +120,10 @@ impl GroupCoordinator {
         let accepted =
             if request.partitions.is_empty() { Ok(()) } else { self.accept_commit(requester, &request, env) };
         let times = (env.wall, request.retention);
-        let commit = self.validate_offsets(requester, request.partitions, unknown, accepted, times);
+        let mut commit = self.validate_offsets(requester, request.partitions, unknown, accepted, times);
+        if !request.topic_ids.is_empty() || self.era.release.look_up(ALWAYS_STORES_ID) == Some(&true) {
+            commit.add_topic_ids(self.topics());
+        }
         if commit.offsets.is_empty() {
             return commit.respond(None, |partitions| OffsetCommitResponse { partitions }, env);
         }
@@ -180,6 +183,7 @@ impl GroupCoordinator {
             metadata: partition.metadata,
             commit_timestamp: now,
             expire_timestamp: expires.map(|retention| Timestamp(now.0 + retention.millis() as i64)),
+            topic_id: None,
         }
     }
 
@@ -339,11 +343,18 @@ impl GroupCoordinator {
         let group = self.groups.get(&request.group).filter(|_| exists);
         let all = || group.into_iter().flat_map(|group| group.offsets.keys().copied()).collect();
         let asked = request.partitions.clone().unwrap_or_else(all);
-        let committed = |partition| match request.require_stable
-            && GroupCheck::UnstableOffset.decides(group.is_some_and(|group| group.is_pending(partition)))
-        {
-            true => (partition, Err(ErrorCode::UNSTABLE_OFFSET_COMMIT)),
-            false => (partition, Ok(committed_offset(group, partition))),
+        let committed = |partition: TopicPartition| {
+            let id = request.topic_id(partition.topic);
+            let result = if id.is_some_and(|id| self.topics().with_id(id) != Some(partition.topic)) {
+                Err(ErrorCode::UNKNOWN_TOPIC_ID)
+            } else if request.require_stable
+                && GroupCheck::UnstableOffset.decides(group.is_some_and(|group| group.is_pending(partition)))
+            {
+                Err(ErrorCode::UNSTABLE_OFFSET_COMMIT)
+            } else {
+                Ok(committed_offset(group, partition, id))
+            };
+            (partition, result)
         };
         OffsetFetchResponse { error: None, partitions: asked.into_iter().map(committed).collect() }
     }
@@ -359,8 +370,13 @@ fn respond_to_fetch(
     env.reply(requester.to, response.for_version(requester.version).into());
 }
 
-fn committed_offset(group: Option<&Group>, partition: TopicPartition) -> CommittedOffset {
-    match group.and_then(|group| group.offsets.get(&partition)) {
+fn committed_offset(
+    group: Option<&Group>,
+    partition: TopicPartition,
+    id: Option<TopicId>,
+) -> CommittedOffset {
+    let stored = group.and_then(|group| group.offsets.get(&partition));
+    match stored.filter(|stored| stored.committed.topic_id.zip(id).is_none_or(|(own, asked)| own == asked)) {
         None => CommittedOffset { offset: Offset::NONE, leader_epoch: None, metadata: "".into() },
         Some(known) => CommittedOffset {
             offset: known.committed.offset,

@@ -67,6 +67,9 @@ pub enum Key {
     },
 }
 
+/// The tag of the topic id in an offset commit value.
+const TOPIC_ID_TAG: u32 = 0;
+
 /// A group's committed offset for one partition (`OffsetAndMetadata`).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct OffsetAndMetadata {
@@ -81,6 +84,8 @@ pub struct OffsetAndMetadata {
     /// The time at which the committed offset expires. Up to Kafka 2.0 it is always set. Later releases set it only if
     /// the OffsetCommit request specifies a retention time.
     pub expire_timestamp: Option<Timestamp>,
+    /// The id of the topic for which the offset was committed, if the broker knew it. Only version 4 stores it.
+    pub topic_id: Option<TopicId>,
 }
 
 /// The value of a group metadata record.
@@ -167,17 +172,12 @@ impl OffsetAndMetadata {
     /// Serializes the offset commit value as the given release does. A value with an expiration timestamp always uses
     /// version 1.
     pub fn write(&self, era: &Era) -> Bytes {
-        self.write_with_id(era, None)
-    }
-
-    /// Like [`OffsetAndMetadata::write`], with the id of the topic if the version has it.
-    pub(super) fn write_with_id(&self, era: &Era, id: Option<TopicId>) -> Bytes {
         let newest = *era.release.look_up(OFFSET_VERSIONS).expect("the table covers every release");
-        self.write_version(if self.expire_timestamp.is_some() { 1 } else { newest }, id)
+        self.write_version(if self.expire_timestamp.is_some() { 1 } else { newest })
     }
 
-    /// Serializes the offset commit value in a given version, from 0 to 4. Only version 4 has the topic `id`.
-    pub fn write_version(&self, version: i16, id: Option<TopicId>) -> Bytes {
+    /// Serializes the offset commit value in a given version, from 0 to 4.
+    pub fn write_version(&self, version: i16) -> Bytes {
         let mut writer = if version >= FLEXIBLE { Writer::flexible() } else { Writer::default() };
         writer.int16(version);
         writer.int64(self.offset.0);
@@ -190,7 +190,8 @@ impl OffsetAndMetadata {
             writer.int64(self.expire_timestamp.unwrap_or(Timestamp::NONE).0);
         }
         if version >= FLEXIBLE {
-            writer.tagged_fields(id.map(|id| (0, Bytes::copy_from_slice(&id.0.to_be_bytes()))).as_slice());
+            let id = self.topic_id.map(|id| (TOPIC_ID_TAG, Bytes::copy_from_slice(&id.0.to_be_bytes())));
+            writer.tagged_fields(id.as_slice());
         }
         writer.finish()
     }
@@ -207,8 +208,17 @@ impl OffsetAndMetadata {
         let metadata = reader.string()?;
         let commit_timestamp = Timestamp(reader.int64()?);
         let expire_timestamp = if version == 1 { Some(Timestamp(reader.int64()?)) } else { None };
-        reader.end_of_struct()?;
+        let mut topic_id = None;
+        if version >= FLEXIBLE {
+            reader.tagged_fields(|tag, mut field| {
+                if tag == TOPIC_ID_TAG {
+                    topic_id = Some(TopicId(field.uuid()?));
+                }
+                Ok(())
+            })?;
+        }
         Ok(OffsetAndMetadata {
+            topic_id,
             offset,
             leader_epoch: leader_epoch.filter(|epoch| *epoch != LeaderEpoch::NONE),
             metadata,
@@ -312,6 +322,7 @@ mod tests {
             metadata: "m".into(),
             commit_timestamp: Timestamp(1000),
             expire_timestamp: None,
+            topic_id: None,
         }
     }
 
@@ -352,7 +363,7 @@ mod tests {
     #[test]
     fn each_version_round_trips_the_fields_that_it_has() {
         for version in 0..=3 {
-            let read = OffsetAndMetadata::read(&committed().write_version(version, None)).expect("a value");
+            let read = OffsetAndMetadata::read(&committed().write_version(version)).expect("a value");
             assert_eq!(read.leader_epoch.is_some(), version >= 3, "offset {version}");
             assert_eq!((read.offset, read.commit_timestamp), (Offset(90), Timestamp(1000)));
             let read = GroupMetadataValue::read(&group().write_version(version)).expect("a value");
@@ -367,6 +378,13 @@ mod tests {
             );
         }
         assert_eq!(OffsetAndMetadata::read(&Bytes::from_static(b"\0\x09")), Err(Malformed));
+    }
+
+    #[test]
+    fn only_version_4_keeps_the_topic_id() {
+        let with_id = OffsetAndMetadata { topic_id: Some(TopicId(7)), ..committed() };
+        assert_eq!(OffsetAndMetadata::read(&with_id.write_version(4)), Ok(with_id.clone()));
+        assert_eq!(OffsetAndMetadata::read(&with_id.write_version(3)), Ok(committed()));
     }
 
     #[test]

@@ -21,9 +21,10 @@ use super::records::OffsetAndMetadata;
 use crate::error::ErrorCode;
 use crate::flaw;
 use crate::ids::{Offset, TopicPartition};
+use crate::messages::ApiKey;
 use crate::messages::produce::Acks;
 use crate::messages::txn_offset_commit::{
-    REPORTS_UNKNOWN_GROUP, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
+    HAS_TOPIC_IDS, REPORTS_UNKNOWN_GROUP, TxnOffsetCommitRequest, TxnOffsetCommitResponse,
 };
 use crate::node::Env;
 use crate::note::{GroupNote, Note};
@@ -63,8 +64,12 @@ impl GroupCoordinator {
             let rule = self.era.rules.offsets_while_loading;
             env.decide(rule, |rule| rule.told(error, requester.version))
         });
-        let commit =
+        let mut commit =
             self.validate_offsets(requester, request.partitions, unknown, accepted, (env.wall, None));
+        // A broker that supports topic ids in this API looks them up for the older versions.
+        if ApiKey::TxnOffsetCommit.newest_version(self.era.release) >= Some(HAS_TOPIC_IDS) {
+            commit.add_topic_ids(self.topics());
+        }
         if commit.offsets.is_empty() {
             return commit.respond(None, |partitions| TxnOffsetCommitResponse { partitions }, env);
         }

@@ -11,10 +11,11 @@
 //! | retention    | 2 to 4 (ended by KIP-211) | overrides the broker's retention time for the offsets      |
 //! | leader_epoch | 6 (KIP-320)               | the leader epoch of the last consumed record               |
 //! | instance     | 7 (KIP-345)               | identifies a static member                                 |
+//! | topic_ids    | 10 (KIP-848)              | tells a deleted topic from a new one of the same name      |
 
 use crate::era::Release;
 use crate::error::ErrorCode;
-use crate::ids::{LeaderEpoch, Offset, TopicPartition};
+use crate::ids::{LeaderEpoch, Offset, Topic, TopicId, TopicPartition};
 use crate::time::Micros;
 use std::sync::Arc;
 
@@ -55,6 +56,9 @@ pub struct OffsetCommitRequest {
     pub retention: Option<Micros>,
     /// The offset to commit for each partition.
     pub partitions: Vec<OffsetCommitPartition>,
+    /// The id of each topic, from version 10 on. Empty if the sender names its topics, as a member of a classic group
+    /// and an admin client do.
+    pub topic_ids: Vec<(Topic, TopicId)>,
 }
 
 /// The offset to commit for one partition.
@@ -87,6 +91,9 @@ impl super::Message for OffsetCommitRequest {
         }
         if version < 7 {
             self.instance = None;
+        }
+        if version < HAS_TOPIC_IDS {
+            self.topic_ids.clear();
         }
         self
     }

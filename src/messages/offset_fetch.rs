@@ -11,12 +11,13 @@
 //! | leader_epoch   | 5 (KIP-320) | the leader epoch of the last consumed record                                 |
 //! | require_stable | 7 (KIP-447) | return UNSTABLE_OFFSET_COMMIT while a transactional offset commit is pending |
 //! | member         | 9 (KIP-848) | a member of a consumer group must send its current epoch                     |
+//! | topic_ids      | 10          | an offset that was committed for another topic id is not returned            |
 //!
 //! Left out: several groups in one request (version 8, KIP-709).
 
 use crate::era::Release;
 use crate::error::ErrorCode;
-use crate::ids::{LeaderEpoch, Offset, TopicPartition};
+use crate::ids::{LeaderEpoch, Offset, Topic, TopicId, TopicPartition};
 use std::sync::Arc;
 
 /// Pairs of a Kafka release and the newest OffsetFetch version that it supports. That version also applies to later
@@ -45,6 +46,9 @@ pub struct OffsetFetchRequest {
     pub require_stable: bool,
     /// The member of a consumer group that sends the request, from version 9 on.
     pub member: Option<FetchingMember>,
+    /// The id of each topic, from version 10 on. Empty if the sender names its topics, as a member of a classic group
+    /// and an admin client do.
+    pub topic_ids: Vec<(Topic, TopicId)>,
 }
 
 /// The member of a consumer group that fetches offsets.
@@ -77,12 +81,22 @@ pub struct CommittedOffset {
     pub metadata: Arc<str>,
 }
 
+impl OffsetFetchRequest {
+    /// Returns the id by which the request names a topic, if it has one.
+    pub fn topic_id(&self, topic: Topic) -> Option<TopicId> {
+        self.topic_ids.iter().find(|(own, _)| *own == topic).map(|(_, id)| *id)
+    }
+}
+
 impl super::Message for OffsetFetchRequest {
     fn for_version(mut self, version: i16) -> OffsetFetchRequest {
         if version < 7 {
             self.require_stable = false;
         }
         self.member.take_if(|_| version < 9);
+        if version < 10 {
+            self.topic_ids.clear();
+        }
         self
     }
 

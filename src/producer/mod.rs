@@ -202,11 +202,6 @@ impl Producer {
         self.client.metadata.nodes()
     }
 
-    /// Whether the producer has not yet received any metadata.
-    pub fn is_bootstrapping(&self) -> bool {
-        self.client.metadata.version() == 0
-    }
-
     /// Returns what the producer is waiting for. The simulator prints this to explain why the producer makes no
     /// progress.
     pub fn awaits(&self) -> Vec<Awaited> {

@@ -69,6 +69,7 @@ impl Cluster {
             instance: None,
             retention: None,
             partitions: vec![committed],
+            topic_ids: Vec::new(),
         };
         match self.answer(node, request, 2_000) {
             Some(Response::OffsetCommit(answer)) => answer.partitions[0].1,
@@ -78,8 +79,13 @@ impl Cluster {
 
     fn committed(&mut self, node: usize) -> Result<i64, ErrorCode> {
         let partitions = Some(vec![tp("orders-0")]);
-        let request =
-            OffsetFetchRequest { member: None, group: "g".into(), partitions, require_stable: false };
+        let request = OffsetFetchRequest {
+            member: None,
+            group: "g".into(),
+            partitions,
+            require_stable: false,
+            topic_ids: Vec::new(),
+        };
         match self.answer(node, request, 0) {
             Some(Response::OffsetFetch(answer)) => match answer.error {
                 Some(error) => Err(error),
@@ -238,6 +244,7 @@ fn an_offset_commit_fails_without_enough_replicas() {
                 leader_epoch: None,
                 metadata: "".into(),
             }],
+            topic_ids: Vec::new(),
         };
         match cluster.answer(coordinator, request(7), 2_000) {
             Some(Response::OffsetCommit(answer)) => answer.partitions[0].1,

@@ -178,7 +178,7 @@ fn cases(api: ApiKey, facts: &Facts) -> Vec<Case> {
             cases
         }
         ApiKey::OffsetFetch => {
-            let request = offset_fetch::OffsetFetchRequest { member: None, group: "g".into(), partitions: None, require_stable: false };
+            let request = offset_fetch::OffsetFetchRequest { member: None, group: "g".into(), partitions: None, require_stable: false, topic_ids: Vec::new() };
             vec![("not the coordinator", Follower, request.into(), ErrorCode::NOT_COORDINATOR)]
         }
         // A broker rejects FindCoordinator only in a cluster without internal topics, so this test case runs in

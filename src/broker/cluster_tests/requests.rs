@@ -148,6 +148,7 @@ pub fn commit(
             instance: None,
             retention: None,
             partitions,
+            topic_ids: Vec::new(),
         }
         .into();
     };

@@ -203,6 +203,7 @@ impl Consumer {
             group: member.membership.group().clone(),
             partitions: Some(partitions.to_vec()),
             require_stable: true,
+            topic_ids: Vec::new(),
         };
         member.enqueue(request.into(), RequestPurpose::Committed(number));
         self.lookup().has_asked_coordinator = true;

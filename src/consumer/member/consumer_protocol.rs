@@ -103,15 +103,18 @@ impl Consumer {
         None
     }
 
-    /// Gives a request the member's current epoch.
+    /// Gives a request the member's current epoch, and the ids of its topics if the metadata has all of them.
     pub(super) fn set_epoch(&mut self, request: &mut Request, about: &mut RequestPurpose) {
         let (id, epoch) = self.member_mut().membership.generation();
         match (request, about) {
             (Request::OffsetCommit(commit), RequestPurpose::Commit(sent)) => {
                 (commit.generation, sent.generation) = (epoch, epoch);
+                commit.topic_ids =
+                    self.client.metadata.ids_of_all(commit.partitions.iter().map(|it| it.partition));
             }
             (Request::OffsetFetch(fetch), _) => {
                 fetch.member = (epoch > 0).then(|| FetchingMember { id: id.clone(), epoch });
+                fetch.topic_ids = self.client.metadata.ids_of_all(fetch.partitions.iter().flatten().copied());
             }
             _ => {}
         }

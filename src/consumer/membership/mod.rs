@@ -461,10 +461,7 @@ impl Membership {
     /// releases keep the member id after ILLEGAL_GENERATION.
     fn on_membership_error(&mut self, error: ErrorCode) {
         match error {
-            // Newer versions of OffsetCommit have GROUP_ID_NOT_FOUND where older ones have ILLEGAL_GENERATION.
-            ErrorCode::ILLEGAL_GENERATION | ErrorCode::GROUP_ID_NOT_FOUND
-                if self.era.rules.illegal_generation.keeps_id() =>
-            {
+            ErrorCode::ILLEGAL_GENERATION if self.era.rules.illegal_generation.keeps_id() => {
                 self.forget_generation();
             }
             _ => self.reset_generation(),

@@ -148,7 +148,13 @@ fn a_pending_commit_makes_the_offset_unstable() {
     for (require_stable, received) in [(true, Err(ErrorCode::UNSTABLE_OFFSET_COMMIT)), (false, Ok(Offset(5)))]
     {
         let partitions = partitions.clone();
-        bench.ask(OffsetFetchRequest { member: None, group: GROUP.into(), partitions, require_stable });
+        bench.ask(OffsetFetchRequest {
+            member: None,
+            group: GROUP.into(),
+            partitions,
+            require_stable,
+            topic_ids: Vec::new(),
+        });
         let Some((_, Response::OffsetFetch(answer))) = bench.answers().pop() else { panic!("answered") };
         let offset = answer.partitions[0].1.clone().map(|committed| committed.offset);
         assert_eq!(offset, received, "{require_stable}");

@@ -270,7 +270,13 @@ impl Bench {
 
     fn fetch(&mut self) -> Result<i64, Option<ErrorCode>> {
         let partitions = Some(vec![TopicPartition::new("t", 0)]);
-        self.ask(OffsetFetchRequest { member: None, group: GROUP.into(), partitions, require_stable: false });
+        self.ask(OffsetFetchRequest {
+            member: None,
+            group: GROUP.into(),
+            partitions,
+            require_stable: false,
+            topic_ids: Vec::new(),
+        });
         match self.answers().pop() {
             Some((_, Response::OffsetFetch(answer))) => match answer.partitions.first() {
                 Some((_, Ok(committed))) => Ok(committed.offset.0),
@@ -325,6 +331,7 @@ fn commit(member: &str, generation: i32, offset: i64) -> OffsetCommitRequest {
         instance: None,
         retention: None,
         partitions: vec![partition],
+        topic_ids: Vec::new(),
     }
 }
 

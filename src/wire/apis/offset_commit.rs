@@ -5,7 +5,7 @@
 //! - Version 0 of OffsetCommit, which stores offsets in ZooKeeper.
 //! - The commit timestamp that a client can set in version 1 of OffsetCommit. The broker's time is used.
 
-use super::partitions::{Layout, Requested, TOPICS, accepted, keep_last, leader_epoch};
+use super::partitions::{Layout, Requested, TOPICS, accepted, accepted_ids, keep_last, leader_epoch};
 use super::transactions::producer_of;
 use super::{COORDINATOR_IS_FULL, Translation};
 use crate::collections::SortedMap;
@@ -119,6 +119,7 @@ pub(super) fn commit(request: &Struct, context: &mut Context<'_>) -> Result<Tran
         instance: request.nullable_str("GroupInstanceId"),
         retention: retention.map(Micros::from_millis),
         partitions: offsets,
+        topic_ids: accepted_ids(&requested),
     };
     Ok(Translation::one(commit, |response, context| respond(&COMMIT, requested, response, context)))
 }

@@ -5,7 +5,7 @@
 //!
 //! Left out: version 0, which reads offsets from ZooKeeper.
 
-use super::partitions::{Layout, Requested, TOPICS, TopicKey, accepted};
+use super::partitions::{Layout, Requested, TOPICS, TopicKey, accepted, accepted_ids};
 use super::{Translation, limit_repeats};
 use crate::collections::{Collect, SortedMap};
 use crate::error::ErrorCode;
@@ -83,6 +83,7 @@ pub(super) fn translate(request: &Struct, context: &mut Context<'_>) -> Result<T
         partitions: requested.partitions.as_deref().map(accepted),
         member: requested.member.clone(),
         require_stable: request.bool("RequireStable"),
+        topic_ids: requested.partitions.as_deref().map(accepted_ids).unwrap_or_default(),
     };
     let mut requests: Vec<Request> = groups.iter().map(|requested| fetch(requested).into()).collect();
     if has_ids && groups.iter().any(|requested| requested.partitions.is_none()) {

@@ -53,7 +53,7 @@ pub(super) struct Requested {
 
 impl Requested {
     /// Rejects the partition with UNKNOWN_TOPIC_ID if a response has shown that its topic now has a newer id. The
-    /// broker cannot check the id in requests that reach it with topic names only.
+    /// broker gets only one id for each topic name.
     pub fn refuse_replaced_id(&mut self, context: &Context<'_>) {
         if let (Some(id), Ok(partition)) = (self.topic.id(), self.partition)
             && context.ids_of(partition.topic).last() != Some(&id)
@@ -66,6 +66,14 @@ impl Requested {
 /// Returns the partitions that are sent to the broker.
 pub(super) fn accepted(requested: &[Requested]) -> Vec<TopicPartition> {
     requested.iter().filter_map(|one| one.partition.ok()).collect()
+}
+
+/// Returns the ids by which a request names the topics of the partitions that are sent to the broker.
+pub(super) fn accepted_ids(requested: &[Requested]) -> Vec<(Topic, TopicId)> {
+    let mut ids: Vec<_> =
+        requested.iter().filter_map(|one| Some((one.partition.ok()?.topic, one.topic.id()?))).collect();
+    ids.dedup();
+    ids
 }
 
 impl TopicKey {

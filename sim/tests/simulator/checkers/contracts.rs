@@ -106,6 +106,7 @@ fn a_server_that_may_serve_a_request_must_refuse_its_forgery() {
                 partitions,
                 require_stable,
                 member: None,
+                topic_ids: Vec::new(),
             })
         });
         compare(&any, &stable);

@@ -245,6 +245,7 @@ fn a_coordinator_confirms_no_commit_that_its_log_lacks() {
             instance: None,
             retention: None,
             partitions: vec![offset],
+            topic_ids: Vec::new(),
         };
         vec![answers(request, OffsetCommitResponse { partitions: vec![(partition, error)] })]
     };

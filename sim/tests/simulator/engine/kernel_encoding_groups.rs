@@ -63,6 +63,7 @@ fn different_requests_have_different_hashes() {
             instance: None,
             retention: None,
             partitions: vec![committed],
+            topic_ids: Vec::new()
         },
         |it| it.group = x(),
         |it| it.generation = 2,
@@ -77,7 +78,13 @@ fn different_requests_have_different_hashes() {
     );
     vary!(
         all,
-        OffsetFetchRequest { member: None, group: "g".into(), partitions: None, require_stable: false },
+        OffsetFetchRequest {
+            member: None,
+            group: "g".into(),
+            partitions: None,
+            require_stable: false,
+            topic_ids: Vec::new()
+        },
         |it| it.group = x(),
         |it| it.partitions = Some(Vec::new()),
         |it| it.partitions = Some(vec![p(0)]),

@@ -98,3 +98,17 @@ fn controllers_count_unclean_elections() {
     run("4.4", &with_kraft, &steps).says(0, &[]);
     run("3.8", &with_kraft, &steps).says(2, &["has no metric", "3.9 or later"]);
 }
+
+#[test]
+fn a_classic_member_does_not_expect_that_its_group_is_gone() {
+    let member = json!({ "group.id": "g", "subscribe": "t", "session.timeout.ms": 6000 });
+    let cluster = json!({ "brokers": 1, "topics": { "t": {} }, "clients": { "consumer-1": member },
+        "settings": { "offsets.topic.num.partitions": 1, "offsets.retention.check.interval.ms": 1000 } });
+    // The heartbeats wait behind the held commit, so the member and then its empty group are removed.
+    let steps = json!([
+        { "hold": { "api": "OffsetCommit" } }, { "produce": { "to": "t-0", "value": "m1" } }, { "run_for": "20s" },
+        { "release": "all" }, { "run_for": "1s" },
+    ]);
+    let ran = run("4.4", &cluster, &steps);
+    assert!(ran.code == 0 && ran.out.contains("GROUP_ID_NOT_FOUND"), "{}{}", ran.out, ran.errors);
+}

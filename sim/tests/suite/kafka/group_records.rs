@@ -56,10 +56,9 @@ fn a_real_coordinators_records_round_trip() {
                     read.offset.0,
                     read.leader_epoch.map(|e| e.0)
                 ]));
-                // The recorded value has version 4. Version 3 must keep the same fields.
-                let older =
-                    OffsetAndMetadata::read(&read.write_version(3, None)).expect("a committed offset");
-                assert_eq!(older, read);
+                // The recorded value has version 4. Version 3 must keep the same fields, except for the topic id.
+                let older = OffsetAndMetadata::read(&read.write_version(3)).expect("a committed offset");
+                assert_eq!(older, OffsetAndMetadata { topic_id: None, ..read });
             }
             (Key::Unknown { .. }, _) => {
                 unknown += 1;

@@ -22,6 +22,7 @@ pub mod log_scenarios;
 pub mod log_support;
 pub mod log_transactions;
 pub mod mixed_releases;
+pub mod offset_topic_ids;
 pub mod partitioner;
 pub mod release_tables;
 pub mod replica_placement;

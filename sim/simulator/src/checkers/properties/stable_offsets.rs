@@ -7,6 +7,7 @@ use super::produce_conditions;
 use super::requests::partition_of_group;
 use crate::checkers::findings::{Part, Property, PropertyIndex};
 use kafka::group::coordinator::GroupCoordinator;
+use kafka::ids::TopicId;
 use kafka::messages::offset_fetch::OffsetFetchRequest;
 
 pub(crate) const INFO: Property = Property {
@@ -33,7 +34,16 @@ pub(crate) fn on_request(groups: &GroupCoordinator, request: &OffsetFetchRequest
             let required = Required::RefusalWhilePending(pending.appended_at);
             (required, "an open transaction has a commit for that partition")
         } else {
-            let committed = group.and_then(|group| group.offsets.get(asked)).cloned();
+            let ids = |stored: Option<TopicId>| stored.zip(request.topic_id(asked.topic));
+            let committed = group.and_then(|group| group.offsets.get(asked));
+            if committed
+                .and_then(|it| ids(it.committed.topic_id))
+                .is_some_and(|(stored, asked)| stored != asked)
+            {
+                // The offset belongs to a deleted topic with the same name.
+                continue;
+            }
+            let committed = committed.cloned();
             (Required::Committed(committed), "the committed offset has not changed")
         };
         demands.push(Demand { partition, ..Demand::on_entry(&INFO, *asked, verdict) });

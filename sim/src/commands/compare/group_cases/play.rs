@@ -91,7 +91,13 @@ impl Player {
                     .member
                     .as_ref()
                     .map(|member| FetchingMember { id: self.names.member_id(member), epoch: sender.epoch });
-                let request = OffsetFetchRequest { group, partitions: None, require_stable: true, member };
+                let request = OffsetFetchRequest {
+                    group,
+                    partitions: None,
+                    require_stable: true,
+                    member,
+                    topic_ids: Vec::new(),
+                };
                 self.bench
                     .ask(("", 9), |coordinator, from, env| coordinator.fetch_offsets(from, request, env))
             }
@@ -251,8 +257,15 @@ impl Player {
                 })
             }
             false => {
-                let request =
-                    OffsetCommitRequest { group, generation, member, instance, retention: None, partitions };
+                let request = OffsetCommitRequest {
+                    group,
+                    generation,
+                    member,
+                    instance,
+                    retention: None,
+                    partitions,
+                    topic_ids: Vec::new(),
+                };
                 let version = step.version.unwrap_or(9);
                 self.bench.ask(("", version), |coordinator, from, env| {
                     coordinator.on_offset_commit(from, request, Vec::new(), env)

@@ -271,6 +271,7 @@ impl Wire {
                 instance: None,
                 retention: None,
                 partitions: Vec::new(),
+                topic_ids: Vec::new(),
             }));
         }
         self.checks.groups = GroupsSeen::with_offsets(partition(), offsets);
