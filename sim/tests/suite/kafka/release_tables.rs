@@ -39,6 +39,7 @@ const DATA: &[(&str, &[&str])] = &[
         "which files and fields a log directory has, to store what the release's API versions carry",
         &["src/log/log_manager.rs", "src/log/meta_properties.rs"],
     ),
+    ("which fields of a record in an internal topic are filled", &["src/group/offsets.rs"]),
     (
         "the wording of an error, and the form of a response field that has no value",
         &[
