@@ -99,10 +99,14 @@ pub(super) fn requests(operation: &AdminOperation) -> Vec<Request> {
         RemoveMembersFromConsumerGroup(group, members) => {
             LeaveGroupRequest { group: text(group), members: members.iter().map(leaving).collect() }.into()
         }
-        ListConsumerGroupOffsets(group) => {
-            OffsetFetchRequest { group: text(group), partitions: None, require_stable: false, member: None }
-                .into()
+        ListConsumerGroupOffsets(group) => OffsetFetchRequest {
+            group: text(group),
+            partitions: None,
+            require_stable: false,
+            member: None,
+            topic_ids: Vec::new(),
         }
+        .into(),
         AlterConsumerGroupOffsets(group, offsets) => commit(group, offsets).into(),
         DeleteConsumerGroupOffsets(group, of) => {
             OffsetDeleteRequest { group: text(group), partitions: distinct(of) }.into()
@@ -245,6 +249,7 @@ fn commit(group: &str, offsets: &[(Partition, i64)]) -> OffsetCommitRequest {
         metadata: text(""),
     };
     OffsetCommitRequest {
+        topic_ids: Vec::new(),
         group: text(group),
         generation: -1,
         member: text(""),
