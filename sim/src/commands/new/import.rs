@@ -7,7 +7,7 @@ use super::notes::Notes;
 use crate::formats::properties::{Place, Property};
 use kafka::config::{self, ConfigError, ConfigKind, ConfigProblem, Definition, LogDirsConfig, SettingClass};
 use kafka::era::Era;
-use simulator::language::check::eras::can_run;
+use simulator::language::check::eras::{self, can_run};
 use simulator::language::check::given::check;
 use simulator::language::syntax::problem::Problem;
 use std::collections::BTreeMap;
@@ -27,6 +27,11 @@ const LAYOUT: [&str; 6] = [
 
 /// The client settings that are only names, so that any value gives the same outcome.
 const NAMES: [&str; 2] = ["group.id", config::USER_SETTING];
+
+/// The last release that obeys settings which later ones accept and ignore, such as the message format (KIP-724).
+const OBEYS_OLD_SETTINGS: &str = "2.8";
+
+const NAME_THE_RELEASE: &str = "name your release, with --era or in the tag of your image";
 
 /// The two ends of the placeholders of common template languages. `$NAME` is recognised separately.
 const PLACEHOLDERS: [(&str, &str); 6] =
@@ -141,6 +146,7 @@ impl Importer {
             return Ok(false);
         } else if let Some(era) = self.eras.iter().find(|era| config::is_missing_from(kind, era, name)) {
             self.check_missing(property, kind, era)?;
+            self.check_assumed_release(property, kind)?;
             format!("not in Kafka {era}, and not copied")
         } else if is_of_broker && !self.has_real_clients && config::affects_only_real_clients(name) {
             "not copied, because they affect only the real clients of `trial serve`".to_owned()
@@ -155,6 +161,7 @@ impl Importer {
         } else if self.is_modelled(property, kind)? {
             return Ok(true);
         } else {
+            self.check_assumed_release(property, kind)?;
             self.notes.harmless(property);
             return Ok(false);
         };
@@ -187,13 +194,29 @@ impl Importer {
         Ok(true)
     }
 
+    /// Checks that a setting which the assumed release ignores is not one that an older cluster would obey.
+    fn check_assumed_release(&self, property: &Property, kind: ConfigKind) -> Result<(), Problem> {
+        let is_of_servers = matches!(kind, ConfigKind::Broker | ConfigKind::Topic);
+        let (era, name) = (&self.eras[0], property.name.as_str());
+        if !self.is_release_assumed || !is_of_servers {
+            return Ok(());
+        }
+        let older = eras::read(OBEYS_OLD_SETTINGS)?;
+        if !matches!(config::class_of(kind, &older, name, &property.value), Some(SettingClass::Refused(_))) {
+            return Ok(());
+        }
+        let what =
+            format!("`{}` changes the outcome in Kafka {older}, but not in {era}", property.written_name());
+        Err(property.place.problem(what).help(NAME_THE_RELEASE))
+    }
+
     /// Checks that a setting which `era` lacks is also ignored by the user's own node.
     fn check_missing(&self, property: &Property, kind: ConfigKind, era: &Era) -> Result<(), Problem> {
         let newest = Era::of(can_run().next_back().expect("there are releases"));
         let is_of_client = matches!(kind, ConfigKind::Producer | ConfigKind::Consumer);
         let is_of_newer_client = is_of_client && !config::is_missing_from(kind, &newest, &property.name);
         let help = if self.is_release_assumed && matters_up_to(&self.eras[0], kind, property) {
-            "name your release, with --era or in the tag of your image"
+            NAME_THE_RELEASE
         } else if is_of_newer_client && matters_up_to(&newest, kind, property) {
             "remove the setting; if your client is newer than your brokers, then add it to the new file, with the \
              client's release in `cluster.eras`"

@@ -303,6 +303,7 @@ fn a_setting_that_changes_the_outcome_is_never_dropped_or_replaced() {
         ("min.insync.replicas={{ isr }}", "", "is a placeholder"),
         ("log.message.format.version=0.10.2", "--era 2.8", "message format"),
         ("log.message.format.version=0.10.2", "", "with --era"),
+        ("log.message.format.version=0.10.2\nzookeeper.connect=z", "", "with --era"),
         ("zookeeper.session.timeout.ms=6000", "--era 3.5", "--control-plane"),
         (
             "broker.rack=a\nreplica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector",

@@ -61,14 +61,14 @@ fn no_command_prints_a_secret_of_a_file_or_an_option() {
 fn a_saved_file_has_no_secret_and_replays() {
     let folder = Folder::with(&[("s.json", SCENARIO)]);
     let set = "--set ssl.keystore.password=hunter-k";
-    for (command, file) in [
-        ("shrink s.json --tries 3 -o small.json", "small.json"),
-        ("report s.json --replay broker-crash --save incident.json", "incident.json"),
+    for (command, file, code) in [
+        ("shrink s.json --tries 3 -o small.json", "small.json", 1),
+        ("report s.json --replay broker-crash --save incident.json", "incident.json", 0),
     ] {
         run(&folder, &format!("{command} {set}"), 0);
         let saved = folder.read(file).expect("the file is saved");
         assert!(saved.contains("[hidden]") && !saved.contains(PLANTED), "{saved}");
-        run(&folder, &format!("run {file}"), 0);
+        run(&folder, &format!("run {file}"), code);
     }
 }
 
