@@ -51,6 +51,7 @@ fn no_command_prints_a_secret_of_a_file_or_an_option() {
         ("perf s.json --num-records 10 --producer.config client --broker-props ssl.key.password=hunter-q", 0),
         ("run s.json --set sasl.password=hunter-r", 2),
         ("run s.json --set ssl.key.password:hunter-s", 2),
+        ("run s.json ssl.key.password=hunter-u", 2),
         ("why s.json --ssl.key.password=hunter-t", 2),
     ] {
         run(&folder, command, code);

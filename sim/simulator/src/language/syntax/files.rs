@@ -9,6 +9,7 @@ use super::problem::{Problem, either, list, near};
 use super::source::{SESSION_MAGIC, Source};
 use crate::language::builtin;
 use crate::language::limits::{FILE_BYTES, SERVED_FILE_BYTES};
+use kafka::config::{HIDDEN, is_secret};
 use std::io::ErrorKind;
 use std::path::Path as FilePath;
 use std::sync::Arc;
@@ -88,6 +89,11 @@ impl Source {
 }
 
 fn cannot_read(name: &str, error: &std::io::Error) -> Problem {
+    // A setting whose `--set` was forgotten is taken for a file.
+    let name = match name.split_once('=') {
+        Some((setting, value)) if is_secret(setting, value) => format!("{setting}={HIDDEN}"),
+        _ => name.to_owned(),
+    };
     match error.kind() {
         ErrorKind::NotFound => Problem::new(format!("{name}: there is no such file")),
         _ => Problem::new(format!("{name} cannot be read: {error}")),
