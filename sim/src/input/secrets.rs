@@ -15,6 +15,9 @@ const NOT_OF_SETTINGS: [&str; 9] =
 /// The steps whose names end like that of a secret.
 const STEPS: [&str; 2] = ["invalidate_password", "restore_password"];
 
+/// The admin call whose list has an object in which each setting has `"delete"`, or a change such as `{"set": VALUE}`.
+const CHANGES: &str = "incremental_alter_configs";
+
 /// The most bytes of a line outside JSON that decide whether it has a secret.
 const LONGEST_VALUE: usize = 200;
 
@@ -153,7 +156,11 @@ impl<'a> Scan<'a> {
     /// Returns whether the next value is a secret, and forgets its key.
     fn has_secret(&mut self, value: &str) -> bool {
         let key = self.key.take();
+        let is_in_changes =
+            |depth: usize| self.open.iter().rev().nth(depth).is_some_and(|open| open.key == CHANGES);
         let (name, outer) = match (&key, self.open.split_last()) {
+            (Some(_), _) if is_in_changes(1) && value == "delete" => return false,
+            (Some(_), Some((change, _))) if is_in_changes(2) => (&change.key, None),
             (Some(key), _) => (key, self.open.last()),
             (None, Some((list, outer))) if list.is_list => (&list.key, outer.last()),
             (None, _) => return false,
@@ -247,6 +254,10 @@ mod tests {
             (
                 r#"{"sasl.jaas.config": "a \"b\";", "ssl.key.password":1234, "retention.ms": "5"}"#,
                 r#"{"sasl.jaas.config": "[hidden]", "ssl.key.password":"[hidden]", "retention.ms": "5"}"#,
+            ),
+            (
+                r#"{"incremental_alter_configs": [1, {"sasl.password": "delete", "ssl.key.pem": {"set": "b"}}]}"#,
+                r#"{"incremental_alter_configs": [1, {"sasl.password": "delete", "ssl.key.pem": {"set": "[hidden]"}}]}"#,
             ),
             (r#"{"ssl.key.passw\u006frd": /* a */ "b"}"#, r#"{"ssl.key.passw\u006frd": /* a */ "[hidden]"}"#),
             ("{ // \"sasl.password\": \"b\n\"acks\": 1}", "{ // \"sasl.password\": \"[hidden]\n\"acks\": 1}"),

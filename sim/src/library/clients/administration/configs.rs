@@ -5,6 +5,7 @@ use crate::library::clients::Error;
 use kafka::error::ErrorCode;
 use kafka::ids::Topic;
 use kafka::messages::{Response, describe_configs};
+use simulator::language::check::given;
 use simulator::language::grammar::step::admin_calls::AdminOperation;
 use simulator::language::grammar::step::{SetBroker, SetTopic, Step};
 use simulator::language::grammar::words::{Role, Setting, Table};
@@ -54,8 +55,17 @@ fn named_entry(entry: describe_configs::ConfigEntry) -> (String, ConfigEntry) {
     (entry.name, ConfigEntry { value: entry.value, source, is_read_only: entry.read_only })
 }
 
+fn without_secret(setting: &str, mut change: AlterConfigOp) -> AlterConfigOp {
+    if let AlterConfigOp::Set(value) | AlterConfigOp::Append(value) | AlterConfigOp::Subtract(value) =
+        &mut change
+    {
+        *value = given::of(setting, value).1;
+    }
+    change
+}
+
 fn one_setting(setting: &str, value: impl Display) -> Table<Option<Setting>> {
-    Table(vec![(setting.to_owned(), Some(Setting(value.to_string())))])
+    Table(vec![(setting.to_owned(), Some(Setting(given::of(setting, &value.to_string()).1)))])
 }
 
 impl Admin {
@@ -85,8 +95,9 @@ impl Admin {
         changes: impl IntoIterator<Item = (impl AsRef<str>, AlterConfigOp)>,
     ) -> Result<(), Error> {
         let mut table = Table::default();
-        let added =
-            changes.into_iter().try_for_each(|(name, change)| table.add(name.as_ref().to_owned(), change));
+        let added = changes.into_iter().try_for_each(|(name, change)| {
+            table.add(name.as_ref().to_owned(), without_secret(name.as_ref(), change))
+        });
         let operation = match added {
             Ok(()) => Ok(AdminOperation::IncrementalAlterConfigs(of, table)),
             Err(why) => Err(Error::of_code(ErrorCode::INVALID_REQUEST, self.era()).about(&why)),

@@ -6,6 +6,7 @@ use kafka::common::is_internal;
 use kafka::messages::describe_topic_partitions::DescribedPartition;
 use kafka::messages::metadata::{MetadataResponse, PartitionMetadata};
 use kafka::messages::{ApiKey, Response};
+use simulator::language::check::given;
 use simulator::language::grammar::cluster::TopicSpec;
 use simulator::language::grammar::step::admin_calls::AdminOperation;
 use simulator::language::grammar::step::{AddPartitions, CreateTopic, DeleteTopic, Step};
@@ -40,7 +41,7 @@ impl NewTopic {
 
     /// Changes a setting of the topic.
     pub fn set(mut self, setting: &str, value: impl Display) -> NewTopic {
-        self.spec.settings.put(setting, Setting(value.to_string()));
+        self.spec.settings.put(setting, Setting(given::of(setting, &value.to_string()).1));
         self
     }
 }

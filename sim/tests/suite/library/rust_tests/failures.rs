@@ -5,6 +5,7 @@ use crate::migration::file_formats::trial_in;
 use std::process::Command;
 use std::time::Duration;
 use trial::Cluster;
+use trial::clients::{AlterConfigOp, ConfigResource};
 use trial::library::{ClusterCheck, Failed};
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -283,6 +284,13 @@ fn neither_the_report_nor_the_saved_file_has_a_secret() {
             cluster.kafka().producer().set("sasl.jaas.config", r#"Module required password="hunter-d";"#);
         assert!(!format!("{builder:?}").contains("hunter-"));
         let _producer = builder.create().unwrap();
+        let admin = cluster.kafka().admin();
+        let changes = [
+            ("listener.name.outer.ssl.key.password", AlterConfigOp::Set("hunter-g".to_owned())),
+            ("listener.name.outer.ssl.keystore.password", AlterConfigOp::Delete),
+        ];
+        let answer = cluster.block_on(admin.incremental_alter_configs(ConfigResource::Broker(0), changes));
+        assert!(!format!("{answer:?}").contains("hunter-"));
         cluster.kill("broker-2");
         cluster.start_with("broker-2", None, &[("ssl.key.password", "hunter-e")]);
         cluster.kill("broker-1");
