@@ -1,8 +1,8 @@
 //! Validates the settings of brokers, topics and clients in every release that will run.
 //!
 //! Kafka's own config definitions ([`kafka::config`]) find the errors. This module adds the position in the scenario
-//! file and the Kafka release to each error. A valid setting that Trial refuses does not end the check, because a stored
-//! file with one must still play: the caller finds it in [`Findings`].
+//! file and the Kafka release to each error. A valid setting that Trial refuses does not end the check, because a
+//! stored file with one must still play: the caller finds it in [`Findings`].
 
 use super::broker_settings::{all_of_broker, is_of_others, of_broker, pairs};
 use super::deployments::{Change, Deployments, Refused, Start};
