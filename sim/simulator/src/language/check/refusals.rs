@@ -5,6 +5,7 @@ use super::deployments::{Deployments, Start};
 use super::eras::{has_quorum, of_node};
 use crate::language::grammar::file::Scenario;
 use crate::language::grammar::step::Step;
+use crate::language::grammar::step::admin_calls::{AdminOperation, AlterConfigOp, ConfigResource};
 use crate::language::grammar::step::calls::{Call, Method};
 use crate::language::grammar::words::{Setting, Table};
 use crate::language::syntax::problem::{Found, Problem};
@@ -112,8 +113,7 @@ pub(super) fn of_call(call: &Call, start: Start<'_>, path: &Path) -> Option<Foun
         settings.0.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?.0))).collect()
     };
     let method = path.key("method");
-    let step = match &call.method {
-        Method::Admin(step) => step,
+    let (kind, settings, path) = match &call.method {
         Method::Create(client) => {
             let (kind, era) = (start.config_kind(&call.by), of_node(scenario, era, &call.by));
             return client.settings.0.iter().find_map(|(name, Setting(value))| {
@@ -121,13 +121,19 @@ pub(super) fn of_call(call: &Call, start: Start<'_>, path: &Path) -> Option<Foun
                 Some((method.key("create").key("settings").key(name), problem))
             });
         }
-        _ => return None,
-    };
-    let argument = method.key("admin").key(step.verb());
-    let (kind, settings, path) = match &**step {
-        Step::CreateTopic(create) => (ConfigKind::Topic, pairs(&create.spec.settings), argument),
-        Step::Set(set) => (ConfigKind::Topic, given(&set.settings), argument.key("settings")),
-        Step::SetBroker(set) => (ConfigKind::Broker, given(&set.settings), argument.key("settings")),
+        Method::AdminClient(admin) => {
+            let (kind, settings) = settings_of_operation(&admin.operation)?;
+            (kind, settings, method.key("admin_client").key("operation"))
+        }
+        Method::Admin(step) => {
+            let argument = method.key("admin").key(step.verb());
+            match &**step {
+                Step::CreateTopic(create) => (ConfigKind::Topic, pairs(&create.spec.settings), argument),
+                Step::Set(set) => (ConfigKind::Topic, given(&set.settings), argument.key("settings")),
+                Step::SetBroker(set) => (ConfigKind::Broker, given(&set.settings), argument.key("settings")),
+                _ => return None,
+            }
+        }
         _ => return None,
     };
     let era = of_node(scenario, era, &names.brokers[0].name);
@@ -135,4 +141,28 @@ pub(super) fn of_call(call: &Call, start: Start<'_>, path: &Path) -> Option<Foun
         let refusal = config::refusal_in_request(kind, &era, name, value)?;
         Some((path.key(name), problem(name, value, refusal)))
     })
+}
+
+/// Returns the values that a call of an admin client gives to the settings of topics or brokers.
+fn settings_of_operation(operation: &AdminOperation) -> Option<(ConfigKind, Vec<(String, String)>)> {
+    match operation {
+        AdminOperation::CreateTopics(topics) => {
+            Some((ConfigKind::Topic, topics.0.iter().flat_map(|(_, spec)| pairs(&spec.settings)).collect()))
+        }
+        AdminOperation::IncrementalAlterConfigs(resource, changes) => {
+            let kind = match resource {
+                ConfigResource::Topic(_) => ConfigKind::Topic,
+                ConfigResource::Broker(_) | ConfigResource::DefaultBroker => ConfigKind::Broker,
+                ConfigResource::Group(_) => return None,
+            };
+            let given = changes.0.iter().filter_map(|(name, change)| match change {
+                AlterConfigOp::Set(value) | AlterConfigOp::Append(value) => {
+                    Some((name.clone(), value.clone()))
+                }
+                AlterConfigOp::Delete | AlterConfigOp::Subtract(_) => None,
+            });
+            Some((kind, given.collect()))
+        }
+        _ => None,
+    }
 }
