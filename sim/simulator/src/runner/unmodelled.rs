@@ -8,12 +8,16 @@ use crate::base::nodes::{Process, Status};
 use crate::language::syntax::problem::Problem;
 use crate::language::syntax::source::Path;
 use kafka::command::{MemberCommand, NodeCommand};
-use kafka::ids::NodeId;
+use kafka::ids::{NodeId, Topic};
+use kafka::messages::ApiKey;
 use kafka::rules::Rule;
 use kafka::rules::controller::reassignment_tool::ReassignmentTool;
 
 /// The largest drift of a client's clock, which changes its timeouts by 0.1 %. NTP slews a clock by half as much.
 const LARGEST_CLIENT_DRIFT: i64 = 1_000;
+
+/// The characters that a broker appends to the name of a directory to delete: a dot, a UUID and `-delete`.
+const DELETED_SUFFIX: usize = 1 + 32 + 7;
 
 const ONLY_TIMESTAMPS: &str =
     "to change only the timestamps that the client uses, write `step_clock` with `\"timestamps_only\": true`";
@@ -86,11 +90,54 @@ impl Runner<'_> {
         self.refuse(path, problem.help(help))
     }
 
+    /// Refuses a jump of the clocks of `brokers` while one has an active segment without a timestamp. Kafka rolls such
+    /// a segment by the wall clock, and Trial by the monotonic one.
+    pub(super) fn check_aging(&mut self, brokers: &[NodeId], path: &Path) -> Result<(), Stop> {
+        let without_timestamp = brokers
+            .iter()
+            .filter_map(|node| self.world.nodes.broker(*node))
+            .flat_map(|broker| broker.partitions().into_iter().filter_map(|of| broker.replica(of)))
+            .find(|replica| replica.log.active_segment().first_timestamp.is_some_and(|first| first.0 < 0))
+            .map(|replica| replica.log.partition());
+        let Some(partition) = without_timestamp else { return Ok(()) };
+        let problem = Problem::new(format!(
+            "the active segment of {partition} has no timestamp, and Trial does not age it when the clock jumps"
+        ));
+        self.refuse(path, problem.help("wait with `run_for`, or send records with timestamps"))
+    }
+
+    /// Refuses the commands of an admin tool that Trial would not carry out as Kafka does.
+    pub(super) fn check_admin_command(&mut self, command: &NodeCommand, path: &Path) -> Result<(), Stop> {
+        match command {
+            NodeCommand::ReassignPartitions(_) => self.check_reassignment(path),
+            NodeCommand::DeleteTopic(topic) => self.check_deletion(*topic, path),
+            _ => Ok(()),
+        }
+    }
+
+    /// Refuses to delete a topic whose directories cannot be renamed, in the releases before log directories could
+    /// fail. Their brokers keep trying, and simulated ones would halt.
+    fn check_deletion(&mut self, topic: Topic, path: &Path) -> Result<(), Stop> {
+        if ApiKey::DescribeLogDirs.newest_version(self.era.release).is_some() {
+            return Ok(());
+        }
+        let mut partitions = self.world.nodes.control_plane().partitions();
+        partitions.retain(|partition| partition.topic == topic);
+        let rule = self.era.rules.long_topic_name;
+        if partitions.iter().all(|partition| rule.fits(partition.to_string().len() + DELETED_SUFFIX)) {
+            return Ok(());
+        }
+        let problem = Problem::new(format!(
+            "Kafka {} cannot delete a topic with such a long name, and Trial does not model its attempts",
+            self.era
+        ));
+        self.refuse(path, problem.help("use a name of at most 200 characters, or a release from 1.0 on"))
+    }
+
     /// Refuses a reassignment whose result depends on a tool that the scenario does not name: the admin client
     /// accepts it beside a running one, and the script of the same release does not.
-    pub(super) fn check_admin_command(&mut self, command: &NodeCommand, path: &Path) -> Result<(), Stop> {
-        let depends_on_tool = matches!(command, NodeCommand::ReassignPartitions(_))
-            && self.era.rules.reassignment_tool.differs_from_script(self.era.release)
+    fn check_reassignment(&mut self, path: &Path) -> Result<(), Stop> {
+        let depends_on_tool = self.era.rules.reassignment_tool.differs_from_script(self.era.release)
             && !self.ready.chooses_rule(ReassignmentTool::NAME)
             && self.world.nodes.control_plane().is_moving();
         if !depends_on_tool {

@@ -88,6 +88,33 @@ fn a_second_reassignment_needs_the_name_of_its_tool_only_where_the_tools_differ(
 }
 
 #[test]
+fn a_segment_without_a_timestamp_is_not_aged() {
+    let run = |timestamp: &str| {
+        let steps = json!([
+            { "records": { "timestamp": timestamp } }, { "produce": { "to": "t-0", "value": "m1" } },
+            { "run_until": { "acked": "m1" } }, { "age": "1h" },
+        ]);
+        folder(4, "3.9", json!({ "brokers": 1, "topics": { "t": {} } }), steps).trial("run s.json")
+    };
+    run("none").says(2, &["t-0 has no timestamp", "`run_for`"]);
+    run("now").says(0, &[]);
+}
+
+#[test]
+fn a_name_that_is_too_long_to_delete_is_refused_before_1_0() {
+    let run = |release, length| {
+        let topic = "x".repeat(length);
+        let cluster =
+            json!({ "brokers": 1, "settings": { "delete.topic.enable": true }, "topics": { &topic: {} } });
+        let steps = json!([{ "delete_topic": { "topic": topic } }, { "run_for": "1s" }]);
+        folder(4, release, cluster, steps).trial("run s.json")
+    };
+    run("0.11.0", 214).says(2, &["such a long name"]);
+    run("0.11.0", 213).says(0, &[]);
+    run("1.0", 214).says(0, &[]);
+}
+
+#[test]
 fn waits_beyond_the_limit_of_a_run_are_refused_before_it() {
     let steps = json!([{ "run_for": "480h" }, { "run_for": "480h" }]);
     folder(4, "4.4", one_broker(), steps).trial("run s.json").says(2, &["waits for 960h", "721h"]);

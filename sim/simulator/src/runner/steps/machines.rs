@@ -40,6 +40,7 @@ impl Act<StepClock> for verb::StepClock {
         let (node, node_name) = run.find(&jump.node, &at.argument.key("node"))?;
         if !jump.timestamps_only {
             run.check_clock_jump(node, jump.by.millis, at.step)?;
+            run.check_aging(&[node], at.step)?;
         } else if !run.world.nodes.slot(node).process.is_client() {
             let problem =
                 Problem::new(format!("`timestamps_only` is only for clients, and {node_name} is none"));
@@ -110,7 +111,9 @@ impl Act<Role> for verb::SyncClock {
 }
 
 impl Act<Jump> for verb::Age {
-    fn act(jump: &Jump, run: &mut Runner<'_>, _: &At<'_>) -> Result<(), Stop> {
+    fn act(jump: &Jump, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let brokers: Vec<NodeId> = run.world.nodes.brokers().map(|(node, _)| node).collect();
+        run.check_aging(&brokers, at.step)?;
         run.heading(&format!("all wall clocks jump forward by {jump}, without advancing virtual time"));
         run.world.step_all_clocks(jump.millis);
         Ok(())
