@@ -8,6 +8,7 @@ use crate::base::nodes::{Process, Status};
 use crate::language::syntax::problem::Problem;
 use crate::language::syntax::source::Path;
 use kafka::command::{MemberCommand, NodeCommand};
+use kafka::consumer::Consumer;
 use kafka::ids::{NodeId, Topic};
 use kafka::messages::ApiKey;
 use kafka::rules::Rule;
@@ -77,7 +78,8 @@ impl Runner<'_> {
         path: &Path,
     ) -> Result<(), Stop> {
         let is_pattern = |command: &MemberCommand| matches!(command, MemberCommand::SubscribeToPattern(_));
-        let before = self.applications.subscribed.get(&node).filter(|_| !self.observed().has_ended(node));
+        let has_ended = self.consumer(node).is_some_and(Consumer::has_ended);
+        let before = self.applications.subscribed.get(&node).filter(|_| !has_ended);
         if before.is_none_or(|before| is_pattern(before) == is_pattern(command)) {
             return Ok(());
         }

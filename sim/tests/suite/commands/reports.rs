@@ -148,7 +148,7 @@ fn two_voters_are_a_risk_and_leave_sends_unanswered_but_not_failed() {
         "**Risk:** The KRaft quorum has two voters",
         "**Risk:** The disks are old",
         "**About the file:** the disks are guessed",
-        "the simulator lowers offsets.topic.replication.factor",
+        "Trial lowers offsets.topic.replication.factor",
     ] {
         assert!(text.contains(part), "`{part}` is missing in {text}");
     }

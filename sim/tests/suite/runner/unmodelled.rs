@@ -117,7 +117,7 @@ fn a_name_that_is_too_long_to_delete_is_refused_before_1_0() {
 #[test]
 fn waits_beyond_the_limit_of_a_run_are_refused_before_it() {
     let steps = json!([{ "run_for": "480h" }, { "run_for": "480h" }]);
-    folder(4, "4.4", one_broker(), steps).trial("run s.json").says(2, &["waits for 960h", "721h"]);
+    folder(4, "4.4", one_broker(), steps).trial("run s.json").says(2, &["waits for 40d", "721h"]);
 }
 
 #[test]
@@ -160,7 +160,7 @@ fn a_stored_file_plays_without_a_verdict() {
 #[test]
 fn a_command_that_only_judges_says_why_it_cannot() {
     for folder in [with_tiered_storage(3), during_a_send(3, jump("producer-1", "5m"))] {
-        for command in ["why s.json", "sweep s.json --seeds 0..2", "eras s.json", "shrink s.json"] {
+        for command in ["why s.json", "sweep s.json --set acks=1,all", "eras s.json", "shrink s.json"] {
             let ran = folder.trial(command);
             ran.says(2, &["not judged", "`trial run`"]);
             assert!(!ran.out.contains("no promise was broken"), "{command}: {}", ran.out);

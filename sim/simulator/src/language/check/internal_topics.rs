@@ -262,8 +262,8 @@ impl Setup {
 
 fn lowered(setting: &str, default: i64, count: i16, counted: &str) -> String {
     format!(
-        "the simulator lowers {setting} from its default of {default} to {count}, the number of {counted}. \
-         Real Kafka does not. To get Kafka's behaviour, set it in the scenario"
+        "Trial lowers {setting} from its default of {default} to {count}, the number of {counted}, because the \
+         scenario does not set it"
     )
 }
 
