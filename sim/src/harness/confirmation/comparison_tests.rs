@@ -129,7 +129,7 @@ fn trial_has_the_recorded_results_of_real_kafka() {
     check(
         &file("combined-controller"),
         &[
-            (|facts| facts.without_controller = Micros::from_millis(3414), &[]),
+            (|facts| facts.without_controller = Micros::from_millis(2888), &[]),
             (|facts| assert!(facts.without_controller > Micros::ZERO), &[]),
         ],
     );
