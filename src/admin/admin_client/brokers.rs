@@ -9,11 +9,13 @@ use crate::client::network_client::Link;
 use crate::client::{ClientSettings, ExponentialBackoff, NetworkClient, Readiness};
 use crate::collections::SortedMap;
 use crate::era::Era;
+use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId, NodeId, Topic};
 use crate::messages::metadata::MetadataRequest;
 use crate::messages::{ApiKey, Request, Response};
 use crate::node::{ChannelEvent, Env, Input, Purpose};
 use crate::time::{Micros, Time};
+use std::sync::Arc;
 
 /// `metadata.max.age.ms`.
 const MAX_AGE: Micros = Micros::from_millis(300_000);
@@ -65,6 +67,15 @@ impl Brokers {
             update: None,
             attempts: SortedMap::new(),
         }
+    }
+
+    pub fn log_in_as(&mut self, user: Option<Arc<str>>) {
+        self.network.log_in_as(user);
+    }
+
+    /// Returns the error of a login that was refused since the previous call.
+    pub fn take_fatal_error(&mut self) -> Option<ErrorCode> {
+        self.network.take_fatal_error().inspect(|_| self.request_update())
     }
 
     pub fn request_update(&mut self) {

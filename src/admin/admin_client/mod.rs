@@ -151,6 +151,11 @@ impl AdminClient {
         }
     }
 
+    /// Sets the user as which the client logs in on each new connection.
+    pub fn log_in_as(&mut self, user: Option<std::sync::Arc<str>>) {
+        self.brokers.log_in_as(user);
+    }
+
     /// Returns the calls that have ended in the client's latest step.
     pub fn call_results(&self) -> &[(CallNumber, AdminResult)] {
         &self.results
@@ -181,6 +186,15 @@ impl AdminClient {
             match task.needs_lookup() {
                 true => self.on_lookup(task, response, env.now),
                 false => self.on_response(task, sent, response, env),
+            }
+        }
+        // A refused login fails each request that still needs a broker (`AdminMetadataManager.isReady`).
+        if let Some(error) = self.brokers.take_fatal_error() {
+            for task in Vec::from_iter(self.tasks.extract_if(.., |task| task.sent.is_none())) {
+                self.fail(
+                    task.call,
+                    AdminError::Api(OperatorError::new(error, "the broker has refused the login")),
+                );
             }
         }
         while let Some(id) = self.brokers.next_lost() {

@@ -69,6 +69,7 @@ impl World {
             Process::Broker(broker) => broker.set_accounts(Arc::clone(&accounts)),
             Process::Producer(producer) => producer.log_in_as(user.cloned()),
             Process::Consumer(consumer) => consumer.log_in_as(user.cloned()),
+            Process::Admin(admin) => admin.log_in_as(user.cloned()),
             _ => {}
         });
     }

@@ -44,7 +44,12 @@ impl Kafka {
 
     /// Returns an admin client.
     pub fn admin(&self) -> Admin {
-        Admin::start(&self.0)
+        Admin::start(&self.0, None)
+    }
+
+    /// Returns an admin client that logs in as this user, so that ACLs and a wrong password affect its calls.
+    pub fn admin_as(&self, user: &str) -> Admin {
+        Admin::start(&self.0, Some(user))
     }
 
     /// Returns a builder with the settings that the test has made for all clients of a kind.

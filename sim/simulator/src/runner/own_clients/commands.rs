@@ -182,8 +182,7 @@ impl Runner<'_> {
             shares: client.kind == OwnKind::ShareConsumer,
         });
         self.applications.joined.remove(&node);
-        let entry = (client.kind != OwnKind::Admin).then(|| client.named(self.world.nodes.name(node)));
-        match entry.as_ref().and_then(|entry| entry.user()) {
+        match client.user() {
             _ if self.world.nodes.slot(node).life > 0 => self.world.restart(node),
             Some(user) => self.world.start_with_user(node, user),
             None => _ = self.world.start_process(node, EventId::default()),

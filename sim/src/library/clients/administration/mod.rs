@@ -23,6 +23,7 @@ use super::Error;
 use super::handle::{Client, timeout};
 use super::process::Process;
 use kafka::admin::Answer;
+use kafka::config::USER_SETTING;
 use kafka::era::Era;
 use kafka::ids::BrokerId;
 use kafka::messages::Response;
@@ -30,7 +31,7 @@ use simulator::language::check::eras::has_quorum;
 use simulator::language::grammar::step::Step;
 use simulator::language::grammar::step::admin_calls::{AdminCall, AdminOperation};
 use simulator::language::grammar::step::calls::{Method, NewClient, OwnKind};
-use simulator::language::grammar::words::{Span, Table};
+use simulator::language::grammar::words::{Setting, Span, Table};
 use simulator::runner::own_clients::Value;
 use std::convert::identity;
 use std::fmt;
@@ -59,7 +60,8 @@ use std::time::Duration;
 /// });
 /// ```
 ///
-/// The client is a node with a name such as `billing-admin`. It does not log in, and may do everything.
+/// The client is a node with a name such as `billing-admin`. It may do everything, unless it was started with
+/// [`admin_as`](super::Kafka::admin_as).
 ///
 /// Some calls that Java lacks change one thing in any release, such as [`create_topic`](Self::create_topic). With
 /// ZooKeeper they run Kafka's command-line tools, and have the errors and the timeouts of those. The tools run one at a
@@ -73,8 +75,9 @@ pub struct Admin {
 }
 
 impl Admin {
-    pub(super) fn start(process: &Rc<Process>) -> Admin {
-        let description = NewClient { kind: OwnKind::Admin, settings: Table::default() };
+    pub(super) fn start(process: &Rc<Process>, user: Option<&str>) -> Admin {
+        let settings = Vec::from_iter(user.map(|user| (USER_SETTING.to_owned(), Setting(user.to_owned()))));
+        let description = NewClient { kind: OwnKind::Admin, settings: Table(settings) };
         let client = Client::create(process, description).expect("an admin client has no settings to refuse");
         Admin { client, operator: Client::admin(process), timeout: None }
     }

@@ -38,6 +38,23 @@ fn read_and_commit(cluster: &mut Cluster, consumer: &Consumer) -> i64 {
 }
 
 #[test]
+fn a_refused_login_fails_a_call_before_its_timeout() {
+    trial::cluster().era("4.4").seeds(0..2).check(|cluster| {
+        let kafka = cluster.kafka();
+        let first = kafka.admin_as("shop");
+        assert!(cluster.block_on(first.describe_cluster()).is_ok());
+        cluster.step(r#"{ "invalidate_password": "shop" }"#);
+        let (second, began) = (kafka.admin_as("shop"), kafka.now());
+        let refused = cluster.block_on(second.describe_cluster()).unwrap_err();
+        assert_eq!(refused.class(), "SaslAuthenticationException");
+        assert!(kafka.now() - began < SECOND);
+        cluster.step(r#"{ "restore_password": "shop" }"#);
+        cluster.block_on(kafka.sleep(SECOND));
+        assert!(cluster.block_on(second.describe_cluster()).is_ok());
+    });
+}
+
+#[test]
 fn an_older_broker_gets_the_older_api() {
     for release in ["0.11", "2.4", "3.9"] {
         trial::cluster().era(release).seeds(0..2).check(|cluster| {

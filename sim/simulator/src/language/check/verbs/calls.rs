@@ -20,6 +20,7 @@ use crate::language::grammar::words::Partition;
 use crate::language::syntax::problem::{Found, Problem};
 use crate::language::syntax::source::Path;
 use kafka::common::topic_pattern::TopicPattern;
+use kafka::config::USER_SETTING;
 
 /// Who has a method.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -79,6 +80,11 @@ impl NewClient {
         Client { name: name.to_owned(), kind: self.kind.of_client(), spec }
     }
 
+    /// Returns the user as which the client logs in.
+    pub(crate) fn user(&self) -> Option<&str> {
+        self.settings.get(USER_SETTING).map(|user| user.0.trim()).filter(|user| !user.is_empty())
+    }
+
     /// Checks the settings that a share consumer needs or refuses.
     pub fn check_for_kind(&self, name: &str) -> Result<(), Problem> {
         if self.kind != OwnKind::ShareConsumer {
@@ -91,12 +97,14 @@ impl NewClient {
     }
 
     fn declare_admin(&self, name: &str, names: &mut Names) -> Result<(), Problem> {
-        if !self.settings.is_empty() {
-            return Err(Problem::new("an admin client has no settings").help("give each call its `timeout`"));
+        if self.settings.0.iter().any(|(setting, _)| setting != USER_SETTING) {
+            let problem = Problem::new(format!("an admin client has no settings but `{USER_SETTING}`"));
+            return Err(problem.help("give each call its `timeout`"));
         } else if names.client(name).is_some() {
             return Err(Problem::new(format!("another client is already called `{name}`")));
         }
         check_client_name(name)?;
+        names.later_users.extend(self.user().map(str::to_owned));
         if names.admin_clients.insert(name.to_owned()) {
             names.added_nodes.push(name.to_owned());
         }
