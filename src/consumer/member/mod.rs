@@ -463,6 +463,10 @@ impl Consumer {
     /// `KafkaConsumer.unsubscribe`: leaves the group without committing, even with `enable.auto.commit`.
     pub(super) fn unsubscribe(&mut self, env: &mut Env<'_>) {
         let member = self.member.as_deref_mut().expect("only a consumer that uses a group has member state");
+        if self.exceptions.has_ended && member.membership.coordinator().is_none() {
+            // A consumer that is gone does not keep looking for its coordinator.
+            member.outbox.clear();
+        }
         let request = member.membership.unsubscribe();
         match request {
             Some(leave @ Request::ConsumerGroupHeartbeat(_)) => member.enqueue(leave, RequestPurpose::Former),

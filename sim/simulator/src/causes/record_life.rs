@@ -286,7 +286,7 @@ fn result(world: &World, send: &Send) -> SliceEvent {
         Outcome::Failed(_, error, may_be_appended) => {
             let limit = match &*slot.process {
                 Process::Producer(producer) if error == ClientError::TimedOut => {
-                    time_limit(producer.config(), waited)
+                    time_limit(producer.config(), send, waited)
                 }
                 _ => None,
             };
@@ -302,12 +302,13 @@ fn result(world: &World, send: &Send) -> SliceEvent {
 }
 
 /// Returns the setting that has ended a wait of this length with a timeout.
-fn time_limit(config: &ProducerConfig, waited: Micros) -> Option<(&'static str, Micros)> {
+fn time_limit(config: &ProducerConfig, send: &Send, waited: Micros) -> Option<(&'static str, Micros)> {
     let of_batch = match config.delivery_timeout {
         Some(timeout) => ("delivery.timeout.ms", timeout),
         None => ("request.timeout.ms", config.request_timeout),
     };
-    if waited == config.max_block && waited != of_batch.1 {
+    // A record without a partition has never reached a batch, however long it has waited behind other calls.
+    if !send.partition.is_known() || waited == config.max_block && waited != of_batch.1 {
         return Some(("max.block.ms", config.max_block));
     }
     // The timeout of a batch starts with its first record.

@@ -165,7 +165,7 @@ pub(super) fn rebalanced(event: &RebalanceEvent, context: &LineContext<'_>) -> W
             _ => (true, false),
         };
         let then = match (has_ended, has_crashed) {
-            (_, true) => "which ends its process",
+            (_, true) => "so its process exits and is restarted",
             (true, false) => "which ends its application",
             (false, false) => "and its application polls again",
         };

@@ -105,7 +105,7 @@ fn a_transform_that_blocks_in_send_leaves_its_group() {
         cluster["clients"]["producer-2"] = producer;
         let steps = json!([
             { "produce": { "by": "producer-1", "to": "t-0", "values": ["m1", "m2"] } },
-            { "delete_topic": "u" },
+            { "delete_topic": { "topic": "u" } },
             { "run_for": "1s" },
             { "transform": { "by": { "consumer-1": "producer-2" }, "from": "t", "to": "u" } },
             { "run_for": "8s" },
@@ -185,11 +185,8 @@ fn a_corrupt_batch_stops_all_partitions_until_a_seek() {
             { "seek": { "by": "consumer-1", "of": "t-0", "to": 2 } }, { "run_until": { "read": "m3" } },
         ]);
         let ran = folder("4.4", cluster(consumer), steps).trial("run s.json");
-        ran.says(
-            ran.code,
-            &["`poll` THROWS CORRUPT_MESSAGE, and its application polls again", "until m3 read"],
-        );
-        assert!(!ran.out.contains("not met"), "{}", ran.out);
+        ran.says(ran.code, &["`poll` THROWS CORRUPT_MESSAGE, and its application polls again", "reads m3@0"]);
+        assert!(ran.out.find("seeks to offset 2") < ran.out.find("reads m3@0"), "{}", ran.out);
     }
 }
 
@@ -248,7 +245,9 @@ fn a_closed_consumer_reads_again_after_a_restart() {
 
 #[test]
 fn a_restart_during_close_is_told_to_wait() {
-    let steps = json!([{ "run_for": "2s" }, { "close": "consumer-1" }, { "restart": "consumer-1" }]);
+    let steps = json!([
+        { "run_for": "2s" }, { "close": "consumer-1" }, { "restart": "consumer-1" }, { "run_for": "1s" },
+    ]);
     folder("4.4", cluster(json!({ "group.id": "g", "subscribe": "t" })), steps)
         .trial("run s.json")
         .says(2, &["consumer-1 is still closing", "run_for"]);
