@@ -115,6 +115,7 @@ fn a_transform_that_blocks_in_send_leaves_its_group() {
             { "expect": { "not": { "committed": { "group": "g", "of": "t-0", "at_least": 1 } } } },
             { "create_topic": { "topic": "u" } },
             { "run_until": { "committed": { "group": "g", "of": "t-0", "is": 2 } } },
+            { "run_for": "1s" },
         ]);
         assert_eq!(clients_of("4.4", cluster, steps)["records_unanswered"], 0);
     }
