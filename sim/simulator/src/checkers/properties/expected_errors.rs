@@ -37,7 +37,7 @@ const UNEXPECTED: [ErrorCode; 12] = [
 
 #[inline]
 pub(crate) fn on_response(exchange: Exchange, response: &Response, context: &mut Context<'_>) {
-    if !context.in_force(&INFO) {
+    if !context.in_force(&INFO) || context.nodes.slot(exchange.client).process.is_admin_client() {
         return;
     }
     let Some(error) = response.first_error(None).filter(|error| UNEXPECTED.contains(error)) else { return };

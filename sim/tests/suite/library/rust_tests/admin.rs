@@ -217,6 +217,36 @@ fn an_unclean_election_of_an_admin_permits_its_loss() {
 }
 
 #[test]
+fn a_setting_that_trial_does_not_model_is_refused() {
+    trial::cluster().era("3.9").topic("orders", 1, 3).check(|cluster| {
+        const SETTING: &str = "message.downconversion.enable";
+        let admin = cluster.kafka().admin();
+        let change = [(SETTING, AlterConfigOp::Set("false".into()))];
+        let results = cluster.block_on(async {
+            [
+                admin.create_topics([NewTopic::new("t", 1, 3).set(SETTING, false)]).await,
+                admin.incremental_alter_configs(ConfigResource::Topic("orders".into()), change).await,
+            ]
+        });
+        for result in results {
+            let message = result.unwrap_err().to_string();
+            assert!(message.contains(&format!("Trial does not simulate `{SETTING}=false`")), "{message}");
+        }
+    });
+}
+
+#[test]
+fn the_stored_call_of_a_tool_still_plays() {
+    let call = |step| serde_json::json!({"call": {"by": "operator", "method": {"admin": step}}});
+    orders().check(|cluster| {
+        cluster.step(call(serde_json::json!({"list_reassignments": []})));
+        cluster.step(call(serde_json::json!({"describe_producers": "orders-0"})));
+        cluster.step(call(serde_json::json!({"delete_topic": {"topic": "orders"}})));
+        cluster.run_until(|now| now.topics().is_empty());
+    });
+}
+
+#[test]
 fn a_failure_with_every_kind_of_argument_replays() {
     let check =
         orders().set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
