@@ -555,7 +555,7 @@ impl<'a> Runner<'a> {
             received.after_event(&self.world, has_own_values);
         }
         operator_results.iter().for_each(|(operator, outcome)| self.on_operator(*operator, outcome));
-        self.end_crashed_consumers();
+        self.end_crashed_consumers()?;
         self.advance_transforms();
         if !self.world.kernel.network.idle.newly_dropped.is_empty() {
             self.report_dropped_connections();
@@ -567,13 +567,19 @@ impl<'a> Runner<'a> {
         if self.played.is_some() {
             self.watch_goals();
         }
+        self.call_onlooker()?;
+        self.fire_due_triggers()?;
+        self.fork_during_wait();
+        Ok(())
+    }
+
+    #[inline]
+    fn call_onlooker(&mut self) -> Result<(), Stop> {
         if let Some(onlooker) = &mut self.onlooker
             && !onlooker(&self.world)
         {
             return Err(Stop::Enough);
         }
-        self.fire_due_triggers()?;
-        self.fork_during_wait();
         Ok(())
     }
 

@@ -4,8 +4,8 @@
 //! A new process reads what the former one was reading when it was killed or closed. If that was nothing, it reads what
 //! its entry in `clients` says.
 
-use super::Runner;
 use super::transforms::to_topics;
+use super::{Runner, Stop};
 use crate::base::nodes::{Process, Status};
 use crate::language::grammar::cluster::ClientSpec;
 use crate::language::grammar::step::share::RESTART_DELAY;
@@ -131,16 +131,19 @@ impl Runner<'_> {
     }
 
     /// Ends the processes that an exception has crashed, and schedules their restarts.
-    pub(super) fn end_crashed_consumers(&mut self) {
+    pub(super) fn end_crashed_consumers(&mut self) -> Result<(), Stop> {
         let has_crashed = |node: &NodeId| {
             self.world.nodes.slot(*node).status == Status::Up
                 && self.consumer(*node).is_some_and(Consumer::has_crashed)
         };
         let Some(node) = self.applications.restarts.supervised.keys().copied().find(has_crashed) else {
-            return;
+            return Ok(());
         };
+        // The kill is an event of its own, which discards the deliveries of the one that has thrown.
+        self.call_onlooker()?;
         self.world.kill(node);
         self.applications.restarts.supervised.insert(node, Some(self.world.now() + RESTART_DELAY));
+        Ok(())
     }
 
     /// Starts a crashed process whose restart is due.
