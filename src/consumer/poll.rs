@@ -374,7 +374,9 @@ impl Consumer {
         let member = self.member_mut();
         let commit = if member.application.doing == Doing::Closes { Commit::Close } else { Commit::Sync };
         let until = member.commit_until;
-        let fatal = self.client.take_fatal_error().map(CommitError::Kafka);
+        let denial =
+            self.exceptions.unthrown.take_if(|error| *error == ErrorCode::GROUP_AUTHORIZATION_FAILED);
+        let fatal = denial.or_else(|| self.client.take_fatal_error()).map(CommitError::Kafka);
         let member = self.member_mut();
         if let Some(error) = fatal.or((until <= env.now).then_some(CommitError::TimedOut)) {
             member.commit_again_at = None;

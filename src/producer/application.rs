@@ -29,6 +29,11 @@ impl Producer {
         self.blocked.front().map(|blocked| blocked.called_at)
     }
 
+    /// Returns the last `send()` call that has reached the producer.
+    pub fn latest_send(&self) -> Option<SendId> {
+        self.latest_send
+    }
+
     pub(super) fn is_queued(&self, send: SendId) -> bool {
         self.queued_calls.iter().rev().any(|call| matches!(call, Call::Send(queued, ..) if *queued == send))
     }

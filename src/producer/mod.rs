@@ -98,6 +98,8 @@ pub struct Producer {
     partitioner: Partitioner,
     /// The calls that the application's thread has not reached yet, oldest first.
     queued_calls: VecDeque<Call>,
+    /// The last `send()` call that has reached the producer.
+    latest_send: Option<SendId>,
     /// The `send()` calls that are waiting for metadata or for buffer memory, oldest first. There is at most one for
     /// each thread.
     blocked: VecDeque<BlockedSend>,
@@ -179,6 +181,7 @@ impl Producer {
             accumulator: Accumulator::of_release(&config, &era),
             client,
             queued_calls: VecDeque::new(),
+            latest_send: None,
             blocked: VecDeque::new(),
             held_by_blocked: 0,
             memory_in_use: 0,
@@ -589,6 +592,7 @@ impl Producer {
     fn on_command(&mut self, command: NodeCommand, env: &mut Env<'_>) {
         match command {
             NodeCommand::Produce { send, partition, records, timestamp } => {
+                self.latest_send = Some(send);
                 self.enqueue(Call::Send(send, partition, records, timestamp), env);
             }
             NodeCommand::ProduceEach { first, topic, records, timestamps } => {

@@ -72,6 +72,11 @@ impl Consumer {
         if matches!(member.membership.member_state(), Some(MemberState::Stale | MemberState::Fenced)) {
             // This commit has no epoch, so the coordinator accepts it only if the group has no members.
             self.commit_if_due(env);
+            // The member joins again only when the listener has returned.
+            let lost = RebalanceEvent::Lost(self.member_mut().membership.assigned().to_vec());
+            if self.caller.as_mut().is_some_and(|caller| caller.listener.announces(lost)) {
+                return None;
+            }
         }
         let member = self.member.as_deref_mut().expect("only a consumer that uses a group has member state");
         member.membership.on_poll(env.now);

@@ -47,19 +47,12 @@ pub struct Process {
     pub timers_started: Cell<u64>,
     pub is_stopping: Cell<bool>,
     pub has_ended: Cell<bool>,
-    /// The `send` that the process has called, and that is not known to have returned.
-    pub open_send: RefCell<Option<OpenSend>>,
-    /// When the last `send` that has blocked has returned.
+    /// The producer whose `send` has not returned, and so holds the only thread of the process.
+    pub sending: RefCell<Option<String>>,
+    /// When the last `send` has returned.
     pub resumed_at: Cell<Time>,
     /// The calls of `sleep` that begin when the earlier calls of `send` have returned.
     pub behind_send: RefCell<Vec<Waker>>,
-}
-
-/// A call of `send`, which holds the only thread of its process while it waits for metadata or memory.
-pub struct OpenSend {
-    pub producer: String,
-    pub called_at: Time,
-    pub has_blocked: bool,
 }
 
 /// A call that the executor has yet to make.
@@ -123,7 +116,7 @@ impl Process {
             timers_started: Cell::new(0),
             is_stopping: Cell::new(false),
             has_ended: Cell::new(false),
-            open_send: RefCell::default(),
+            sending: RefCell::default(),
             resumed_at: Cell::new(Time::ZERO),
             behind_send: RefCell::default(),
         })
@@ -140,14 +133,14 @@ impl Process {
     /// Ends the process. The calls that it has queued are never made.
     pub fn end(&self) {
         self.has_ended.set(true);
-        self.open_send.take();
+        self.sending.take();
         for request in self.requests.take() {
             request.refuse();
         }
     }
 
     pub fn is_held(&self) -> bool {
-        self.open_send.borrow().is_some()
+        self.sending.borrow().is_some()
     }
 
     /// Returns whether a `send` holds the process, or is among its queued calls.
@@ -158,32 +151,18 @@ impl Process {
     /// Returns whether the executor can make the next call. A producer makes its own calls of `send` wait in turn.
     pub fn can_make_call(&self) -> bool {
         let is_free = |next: &Request| {
-            self.open_send.borrow().as_ref().is_none_or(|open| next.is_send() && open.producer == next.by)
+            self.sending.borrow().as_ref().is_none_or(|producer| next.is_send() && *producer == next.by)
         };
         self.requests.borrow().front().is_some_and(is_free)
     }
 
-    /// Lets the process go on if its `send` has returned. A producer takes the call only after the present turn.
+    /// Lets the process go on if its `send` has returned.
     pub fn check_send(&self, is_blocked: impl FnOnce(&str) -> bool) {
-        let now = self.environment.now.get();
-        let mut open_send = self.open_send.borrow_mut();
-        let Some(open) = open_send.as_mut().filter(|open| open.called_at < now) else { return };
-        if is_blocked(&open.producer) {
-            open.has_blocked = true;
-            return;
+        let has_returned = self.sending.borrow_mut().take_if(|producer| !is_blocked(producer)).is_some();
+        if has_returned {
+            self.resumed_at.set(self.environment.now.get());
+            self.begin_sleeps();
         }
-        if open.has_blocked {
-            self.resumed_at.set(now);
-        }
-        *open_send = None;
-        drop(open_send);
-        self.begin_sleeps();
-    }
-
-    /// Returns the present time if the next turn must find out whether a `send` has returned.
-    pub fn next_check_of_send(&self) -> Option<Time> {
-        let now = self.environment.now.get();
-        self.open_send.borrow().as_ref().map(|open| open.called_at).filter(|called_at| *called_at == now)
     }
 
     /// Wakes the calls of `sleep` that no `send` precedes any more.

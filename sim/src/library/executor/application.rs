@@ -159,11 +159,7 @@ impl Application {
     }
 
     pub(super) fn next_timer(&self) -> Option<Time> {
-        if self.is_running() {
-            self.process.next_check_of_send().or_else(|| self.process.next_timer())
-        } else {
-            self.restarts_at
-        }
+        if self.is_running() { self.process.next_timer() } else { self.restarts_at }
     }
 
     pub(super) fn wake_if_due(&mut self, now: Time) {

@@ -13,7 +13,7 @@ pub(super) mod signal;
 pub(super) use application::{Application, Purpose, Task};
 
 use super::clients::handle::Client;
-use super::clients::process::{Environment, OpenSend, Process, Reply, Request};
+use super::clients::process::{Environment, Process, Reply, Request};
 use super::clients::{Error, ErrorKind};
 use kafka::common::calls::CallNumber;
 use kafka::time::{Micros, Time};
@@ -110,7 +110,7 @@ impl Callers for Executor {
             return None;
         }
         let timers = state.applications.iter().filter_map(Application::next_timer);
-        timers.chain(self.body.next_check_of_send()).chain(self.body.next_timer()).min()
+        timers.chain(self.body.next_timer()).min()
     }
 }
 
@@ -272,8 +272,7 @@ impl ExecutorState {
                     .map_err(|problem| Error::of_problem(ErrorKind::IllegalArgument, &problem))
             });
             if kind == CallKind::Send && made.is_ok() {
-                let (producer, called_at) = (by.clone(), process.environment.now.get());
-                process.open_send.replace(Some(OpenSend { producer, called_at, has_blocked: false }));
+                process.sending.replace(Some(by.clone()));
             }
             match (made, reply) {
                 (Ok(number), reply) if has_result => {

@@ -214,7 +214,9 @@ impl Runner<'_> {
 
     fn send_own_record(&mut self, node: NodeId, number: CallNumber, record: &SentRecord) -> NodeCommand {
         let send = self.sends.next_own_id(record.name());
-        self.open_calls(node).sends.insert(send, number);
+        let open = self.open_calls(node);
+        open.sends.insert(send, number);
+        (open.latest_send, open.was_blocked) = (Some(send), true);
         let bytes = |data: &Data| data.0.clone();
         NodeCommand::Produce {
             send,

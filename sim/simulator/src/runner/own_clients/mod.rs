@@ -66,7 +66,8 @@ struct OpenCalls {
     sends: SortedMap<SendId, CallNumber>,
     transactional: VecDeque<(TransactionCall, CallNumber)>,
     flushes: Vec<CallNumber>,
-    /// Whether a `send` was blocked after the producer's last event.
+    latest_send: Option<SendId>,
+    /// Whether a `send` had not returned at the last look.
     was_blocked: bool,
     /// A producer's call of `close`, which returns when the process has ended.
     close: Option<CallNumber>,
@@ -152,8 +153,15 @@ impl Runner<'_> {
         }
     }
 
+    /// Returns whether a `send` blocks, or is on its way to a running producer, which may be busy with another event.
     pub(super) fn is_blocked_in_send(&self, node: NodeId) -> bool {
-        matches!(&*self.world.nodes.slot(node).process, Process::Producer(producer) if producer.is_blocked())
+        let slot = self.world.nodes.slot(node);
+        let (Process::Producer(producer), Some(open)) = (&*slot.process, self.own_clients.clients.get(&node))
+        else {
+            return false;
+        };
+        let is_on_its_way = slot.status == Status::Up && open.latest_send != producer.latest_send();
+        open.latest_send.is_some() && slot.status != Status::Down && (producer.is_blocked() || is_on_its_way)
     }
 
     /// Finds the results that the latest event has brought.
