@@ -10,6 +10,7 @@ use simulator::language::check::given::{self, of_all_clients};
 use simulator::language::grammar::step::calls::{NewClient, OwnKind};
 use simulator::language::grammar::step::share::REFUSED_SETTINGS;
 use simulator::language::grammar::words::{Setting, Table};
+use std::cell::OnceCell;
 use std::fmt::{self, Display};
 use std::marker::PhantomData;
 use std::pin::Pin;
@@ -82,7 +83,7 @@ impl Kafka {
         self.0.timers_started.set(number + 1);
         let duration = timeout(duration).0;
         let key = (self.0.environment.now.get() + duration, number);
-        let behind_send = self.0.has_send_ahead().then_some(duration);
+        let behind_send = self.0.has_send_ahead().then(|| (duration, Rc::clone(&self.0.resumption.borrow())));
         Sleep { process: Rc::clone(&self.0), key, behind_send, has_yielded: false }
     }
 
@@ -103,8 +104,8 @@ struct Sleep {
     process: Rc<Process>,
     /// The key in [`Process::timers`].
     key: (Time, u64),
-    /// The duration, until the calls of `send` before this sleep have returned.
-    behind_send: Option<Micros>,
+    /// The duration and the start of a sleep that follows a `send`, until that start is known.
+    behind_send: Option<(Micros, Rc<OnceCell<Time>>)>,
     /// Even a sleep without duration lets the other applications run.
     has_yielded: bool,
 }
@@ -113,12 +114,12 @@ impl Future for Sleep {
     type Output = ();
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
-        if let Some(duration) = self.behind_send {
-            if self.process.has_send_ahead() {
+        if let Some((duration, start)) = &self.behind_send {
+            let Some(end) = start.get().map(|start| *start + *duration) else {
                 self.process.behind_send.borrow_mut().push(context.waker().clone());
                 return Poll::Pending;
-            }
-            self.key.0 = self.key.0.max(self.process.resumed_at.get() + duration);
+            };
+            self.key.0 = end;
             self.behind_send = None;
         }
         let (end, _) = self.key;

@@ -11,7 +11,7 @@ use simulator::language::check::given::Given;
 use simulator::language::grammar::file::Scenario;
 use simulator::language::grammar::step::calls::{Method, NewClient};
 use simulator::runner::own_clients::Value;
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::{Rc, Weak};
 use std::task::{Context, Poll, Waker};
@@ -49,8 +49,8 @@ pub struct Process {
     pub has_ended: Cell<bool>,
     /// The producer whose `send` has not returned, and so holds the only thread of the process.
     pub sending: RefCell<Option<String>>,
-    /// When the last `send` has returned.
-    pub resumed_at: Cell<Time>,
+    /// Gets the time at which the calls of `send` that are now ahead have returned.
+    pub resumption: RefCell<Rc<OnceCell<Time>>>,
     /// The calls of `sleep` that begin when the earlier calls of `send` have returned.
     pub behind_send: RefCell<Vec<Waker>>,
 }
@@ -117,7 +117,7 @@ impl Process {
             is_stopping: Cell::new(false),
             has_ended: Cell::new(false),
             sending: RefCell::default(),
-            resumed_at: Cell::new(Time::ZERO),
+            resumption: RefCell::default(),
             behind_send: RefCell::default(),
         })
     }
@@ -137,6 +137,7 @@ impl Process {
         for request in self.requests.take() {
             request.refuse();
         }
+        self.begin_sleeps();
     }
 
     pub fn is_held(&self) -> bool {
@@ -160,14 +161,15 @@ impl Process {
     pub fn check_send(&self, is_blocked: impl FnOnce(&str) -> bool) {
         let has_returned = self.sending.borrow_mut().take_if(|producer| !is_blocked(producer)).is_some();
         if has_returned {
-            self.resumed_at.set(self.environment.now.get());
             self.begin_sleeps();
         }
     }
 
     /// Wakes the calls of `sleep` that no `send` precedes any more.
     pub fn begin_sleeps(&self) {
-        if !self.behind_send.borrow().is_empty() && !self.has_send_ahead() {
+        let is_awaited = Rc::strong_count(&self.resumption.borrow()) > 1;
+        if is_awaited && !self.has_send_ahead() {
+            self.resumption.take().get_or_init(|| self.environment.now.get());
             self.behind_send.take().into_iter().for_each(Waker::wake);
         }
     }
