@@ -33,7 +33,7 @@ impl ReassignmentTool {
 
     /// Returns whether the tool uses the admin API in a release whose own script does not yet.
     pub fn differs_from_script(self, release: Release) -> bool {
-        self.uses_admin_api() && release < Release::new(2, 6, 0)
+        self.uses_admin_api() && release.is_in(&[(Release::FIRST, Release::new(2, 6, 0))])
     }
 
     /// Returns whether the tool sends a request to the controller when it finds that the znode exists.

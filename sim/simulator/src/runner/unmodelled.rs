@@ -150,11 +150,9 @@ impl Runner<'_> {
              although the admin client would not",
             self.era
         ));
+        let rule = ReassignmentTool::NAME;
         let help = format!(
-            "say which one is used: set the rule `{}` to `{}` for the script, or to `{}`",
-            ReassignmentTool::NAME,
-            ReassignmentTool::Znode,
-            ReassignmentTool::AdminApi
+            "say which one is used: set the rule `{rule}` to `znode` for the script, or to `admin-api`"
         );
         self.refuse(path, problem.help(help))
     }

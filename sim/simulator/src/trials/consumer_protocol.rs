@@ -1,13 +1,11 @@
 //! The members of a generated group that use the consumer protocol (KIP-848): all, some or none of them.
 
 use super::draw::Random;
-use super::random_faults::fault::Fault;
 use super::shape::{Shape, millis, set, set_if_known};
-use super::steps::{by, subscription};
 use crate::language::check::given::{CLASSIC_ONLY, Given};
 use crate::language::grammar::cluster::Cluster;
-use crate::language::grammar::step::{Application, Step, Subscribe};
-use crate::language::grammar::words::{Many, Span};
+use crate::language::grammar::step::Application;
+use crate::language::grammar::words::Span;
 use kafka::config::ConfigKind;
 use kafka::era::Era;
 
@@ -71,23 +69,4 @@ pub(super) fn yield_to_given(given: &[Given], cluster: &mut Cluster, shape: &mut
     if !wants_consumer {
         cluster.application.0.retain(|it| it.revocation_takes.is_none() && it.matches_at_broker.is_none());
     }
-}
-
-/// Returns the fault in which a member reads only `topic`, and then all its `topics` again. With the consumer protocol,
-/// it may use a pattern.
-pub(super) fn read_one_topic(
-    random: &Random,
-    shape: &Shape,
-    name: &str,
-    topic: String,
-    topics: Many<String>,
-) -> Fault {
-    let to_all = subscription(name, topics);
-    if !(shape.uses_consumer_protocol(name) && random.one_in(4)) {
-        return Fault::new(subscription(name, Many(vec![topic])), to_all);
-    }
-    // A consumer cannot change between topic names and a pattern while it has a subscription.
-    let unsubscribe = Step::Unsubscribe(by(name));
-    let to_pattern = Step::Subscribe(Subscribe { by: by(name), to: None, pattern: Some(topic) });
-    Fault { start: vec![unsubscribe.clone(), to_pattern], end: vec![unsubscribe, to_all] }
 }

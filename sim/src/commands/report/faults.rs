@@ -126,9 +126,9 @@ impl StandardIncident {
                 let is_raised = uses_kraft && target.release.line() != subject.era.release.line();
                 steps.extend(is_raised.then_some(level).into_iter().chain([json!({ "run_for": "10s" })]));
                 let then = if is_raised { ". Then metadata.version is raised" } else { "" };
-                let real =
-                    "A real upgrade needs a second rolling restart, to raise inter.broker.protocol.version";
-                let then = if uses_kraft { then.to_owned() } else { format!(". {real}") };
+                let second =
+                    "The second rolling restart, which raises inter.broker.protocol.version, is not played";
+                let then = if uses_kraft { then.to_owned() } else { format!(". {second}") };
                 (format!("{in_turn}. Each node restarts with Kafka {target}{then}"), steps.into())
             }
         })

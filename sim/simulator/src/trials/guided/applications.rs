@@ -5,12 +5,13 @@ use super::run::Run;
 use crate::language::grammar::step::{Consume, Produce, RecordValue, StartWord, Step};
 use crate::language::grammar::words::{Many, Partition, Span};
 use crate::trials::draw::Random;
+use crate::trials::groups;
+use crate::trials::random_faults::applications::read_one_topic;
 use crate::trials::random_faults::fault::Fault;
 use crate::trials::random_faults::table::FaultKind;
 use crate::trials::shape::{CONSUMER, READER, is_compacted, millis};
 use crate::trials::steps::{by, consumption, subscription};
 use crate::trials::workload::{Planned, batch, produce, produce_as};
-use crate::trials::{consumer_protocol, groups};
 use kafka::command::StartAt;
 
 /// The integers 0 and 1 as `IntegerSerializer` writes them. All other generated keys are printable text.
@@ -105,13 +106,7 @@ impl Run<'_> {
         for (name, topics) in members {
             let random = &shared.clone();
             let leave = if topics.0.len() > 1 && random.in_ten(7) {
-                consumer_protocol::read_one_topic(
-                    random,
-                    &self.root.shape,
-                    &name,
-                    random.of(&topics.0),
-                    topics,
-                )
+                read_one_topic(random, &self.root.shape, &name, random.of(&topics.0), topics)
             } else {
                 Fault::new(groups::departure(cluster, &name), subscription(&name, topics))
             };

@@ -2,10 +2,10 @@
 
 use super::builder::FaultBuilder;
 use super::fault::{Fault, Stop};
-use crate::language::grammar::step::{Messages, Step};
-use crate::language::grammar::words::Role;
-use crate::trials::consumer_protocol;
-use crate::trials::shape::{millis, node};
+use crate::language::grammar::step::{Messages, Step, Subscribe};
+use crate::language::grammar::words::{Many, Role};
+use crate::trials::draw::Random;
+use crate::trials::shape::{Shape, millis, node};
 use crate::trials::steps::{by, preferred_election, slow_link, subscription};
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::TopicPartition;
@@ -43,7 +43,7 @@ pub(super) fn leave(fault: &mut FaultBuilder<'_>) {
     let random = fault.random;
     let (member, topics) = random.of(&fault.shape.members);
     let Fault { start, end } = if topics.0.len() > 1 && random.one_in(2) {
-        consumer_protocol::read_one_topic(random, fault.shape, &member, random.of(&topics.0), topics)
+        read_one_topic(random, fault.shape, &member, random.of(&topics.0), topics)
     } else {
         Fault::new(Step::Unsubscribe(by(&member)), subscription(&member, topics))
     };
@@ -147,4 +147,23 @@ pub(super) fn intercept_transaction(fault: &mut FaultBuilder<'_>) {
         _ => Fault::hold(messages),
     };
     fault.inject(interception, fault.lasts() + millis(1_000));
+}
+
+/// Returns the fault in which a member reads only `topic`, and then all its `topics` again. With the consumer protocol,
+/// it may use a pattern.
+pub(in crate::trials) fn read_one_topic(
+    random: &Random,
+    shape: &Shape,
+    name: &str,
+    topic: String,
+    topics: Many<String>,
+) -> Fault {
+    let to_all = subscription(name, topics);
+    if !(shape.uses_consumer_protocol(name) && random.one_in(4)) {
+        return Fault::new(subscription(name, Many(vec![topic])), to_all);
+    }
+    // A consumer cannot change between topic names and a pattern while it has a subscription.
+    let unsubscribe = Step::Unsubscribe(by(name));
+    let to_pattern = Step::Subscribe(Subscribe { by: by(name), to: None, pattern: Some(topic) });
+    Fault { start: vec![unsubscribe.clone(), to_pattern], end: vec![unsubscribe, to_all] }
 }

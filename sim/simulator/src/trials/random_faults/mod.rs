@@ -7,7 +7,7 @@
 //! - Those functions are in [`brokers`], [`network`], [`applications`] and [`controllers`], and use a [`builder`].
 //! - [`individual`] schedules the faults that are not part of a burst.
 
-mod applications;
+pub(super) mod applications;
 mod brokers;
 pub mod builder;
 mod controllers;
