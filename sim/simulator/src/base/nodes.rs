@@ -197,7 +197,7 @@ pub struct Nodes {
 
 impl Nodes {
     /// Returns the ids of all nodes, in order.
-    pub(crate) fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
+    pub fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
         (0..self.slots.len() as u16).map(NodeId)
     }
 

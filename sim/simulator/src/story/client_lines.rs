@@ -103,8 +103,7 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
                 more => format!("; {more} more calls are due"),
             };
             let lasted = super::duration::in_two_units(*lasted);
-            let before = "send() has BLOCKED its thread for ".to_owned();
-            Wording { once: true, ..listed(Zoom::Story, before, lasted + &behind, "") }
+            once(format!("send() has BLOCKED its thread for {lasted}{behind}"))
         }
         ClientNote::BatchSplit { partition, parts } => {
             let text = match parts {

@@ -4,8 +4,10 @@
 
 use super::removed::missed_by_readers;
 use kafka::collections::{SortedMap, SortedSet};
+use kafka::ids::NodeId;
 use serde_json::{Value, json};
 use simulator::base::layout::{counted, few};
+use simulator::base::nodes::Process;
 use simulator::history::accounts::audit::Audit;
 use simulator::history::consumption::{ReaderFigures, SkipCause};
 use simulator::runner::RunResult;
@@ -31,6 +33,7 @@ pub(super) fn lines(result: &RunResult, experience: &Experience) -> Vec<String> 
     if !counts.is_empty() {
         lines.push(counts.join("; "));
     }
+    lines.extend(ended_applications(result));
     let halted: Vec<_> = result.world.halted().collect();
     for halt in halted.iter().take(MOST_HALTS) {
         let since = if halt.has_restarted { "was restarted" } else { "is still down" };
@@ -41,6 +44,15 @@ pub(super) fn lines(result: &RunResult, experience: &Experience) -> Vec<String> 
         lines.push(format!("{} HALTED too", few(&others, ", ")));
     }
     lines
+}
+
+/// Names the consumers whose applications are down because of an exception, in a run in which `poll` has thrown.
+fn ended_applications(result: &RunResult) -> Option<String> {
+    let nodes = &result.world.nodes;
+    let has_ended = |node: &NodeId| matches!(&*nodes.slot(*node).process, Process::Consumer(consumer) if consumer.has_ended_by_exception());
+    let ended: Vec<&str> = nodes.ids().filter(has_ended).map(|node| nodes.name(node)).collect();
+    (!ended.is_empty() && !result.figures.failed_polls.is_empty())
+        .then(|| format!("an exception has ENDED the application of {}", few(&ended, ", ")))
 }
 
 /// Returns a short phrase for each kind of damage, except for lost records and those of [`missed_by_readers`].
