@@ -47,6 +47,8 @@ pub struct ConsumerConfig {
     pub auto_offset_reset: OffsetReset,
     /// The consumer setting `allow.auto.create.topics` (KIP-361).
     pub allow_auto_create_topics: bool,
+    /// Whether the consumer can make a broker create a topic. Unlike the setting, `false` works with any broker.
+    pub creates_topics: bool,
     /// The consumer setting `client.rack` (KIP-392).
     pub client_rack: Option<Arc<str>>,
     /// The consumer setting `isolation.level`.
@@ -139,6 +141,7 @@ settings! {
         connections_max_idle: span_limit("connections.max.idle.ms") else None,
         auto_offset_reset: offset_reset("auto.offset.reset") else OffsetReset::Latest,
         allow_auto_create_topics: boolean("allow.auto.create.topics") else true,
+        creates_topics: true,
         client_rack: text("client.rack") else None,
         isolation: isolation("isolation.level") else IsolationLevel::ReadUncommitted,
         acknowledges_explicitly: is_strict_mode("share.acknowledgement.mode") else false,

@@ -151,7 +151,7 @@ impl Consumer {
         let settings = ClientSettings { max_in_flight: MAX_IN_FLIGHT, ..ClientSettings::from(&config) };
         let mut client = NetworkClient::new(era.clone(), settings.by_rules(&era.rules), bootstrap);
         client.metadata.await_topics(era.rules.missing_topic.asks_again());
-        client.metadata.creates_topics = config.allow_auto_create_topics;
+        client.metadata.creates_topics = config.allow_auto_create_topics && config.creates_topics;
         client.metadata.needs_creation_flag = !config.allow_auto_create_topics;
         client.set_rebootstrap_trigger(config.rebootstrap_trigger);
         client.set_max_idle(config.connections_max_idle);

@@ -137,7 +137,7 @@ impl Consumer {
         let version = self.client.version(node, ApiKey::Metadata).expect("every release has Metadata");
         let request = MetadataRequest {
             topics: Some(vec![topic]),
-            allow_auto_topic_creation: self.config.allow_auto_create_topics,
+            allow_auto_topic_creation: self.client.metadata.creates_topics,
             ..MetadataRequest::default()
         };
         let call = self.client.send(node, version, request.into(), true, env);

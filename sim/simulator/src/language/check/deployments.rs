@@ -123,7 +123,7 @@ pub fn client_node(
         return Ok(NodeKind::Producer(config));
     }
     let mut config = ConsumerConfig::new(era, settings)?;
-    config.allow_auto_create_topics &= creates_topics;
+    config.creates_topics = creates_topics;
     if let Some(assignor) = &client.spec.assignor {
         config.group.assignors = vec![assignor.assignor()];
     }
