@@ -41,7 +41,7 @@ impl World {
     }
 
     /// Tells the checkers which records and topics a request asks to delete, so that they do not count as lost.
-    fn allow_requested_deletions(&mut self, node: NodeId, request: &Request) {
+    pub(super) fn allow_requested_deletions(&mut self, node: NodeId, request: &Request) {
         let (history, metadata) = (&self.checks.history, self.nodes.control_plane());
         let handed = &mut self.kernel.scratch.handed;
         match request {

@@ -259,6 +259,9 @@ impl World {
                     return Some(id);
                 }
                 let exchange = Exchange { client: from, server: node, reply_to };
+                if self.nodes.slot(from).process.is_admin_client() {
+                    self.allow_requested_deletions(from, &request);
+                }
                 self.checks.on_request(id, exchange, (&request, version), &self.nodes);
                 // Move the request out of its `Box` only just before the process handles it. The request struct is
                 // large, and this avoids extra copies.

@@ -1,12 +1,10 @@
 //! Tells the accounts and the checkers what an admin client's request changes on purpose, so that it counts as no loss.
 
 use super::state::Checks;
-use crate::base::facts::Handed;
 use crate::base::groups::GroupView;
 use crate::base::nodes::Nodes;
 use crate::history::observation::exchange::Exchange;
 use kafka::messages::Request;
-use kafka::messages::delete_topics::TopicKey;
 
 impl Checks {
     /// Called just before a broker handles the request of an admin client.
@@ -17,20 +15,6 @@ impl Checks {
             view.is_some_and(|view| view.members().next().is_none())
         };
         match request {
-            Request::DeleteRecords(delete) => {
-                for &(partition, before) in &delete.partitions {
-                    if self.history.get(partition).is_some() {
-                        self.on_handed(exchange.client, &Handed::deletion(partition, before));
-                    }
-                }
-            }
-            Request::DeleteTopics(delete) => {
-                for key in &delete.topics {
-                    if let TopicKey::Name(topic) = key {
-                        self.on_handed(exchange.client, &Handed::TopicDeletion(*topic));
-                    }
-                }
-            }
             // As after an operator's command, the permission lasts: the election may come after the call has ended.
             Request::ElectLeaders(elect) if elect.unclean => match &elect.partitions {
                 Some(named) => {
