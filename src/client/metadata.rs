@@ -22,7 +22,7 @@ use super::backoff::ExponentialBackoff;
 use super::idle_topics::IdleTopics;
 use crate::collections::SortedMap;
 use crate::common::topic_pattern::TopicPattern;
-use crate::era::{Era, Release};
+use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition};
 use crate::messages::fetch::CurrentLeader;
@@ -40,9 +40,6 @@ use crate::safety::ClientCheck;
 use crate::time::{Micros, Time};
 use std::collections::BTreeMap;
 use std::sync::Arc;
-
-/// Whether `send` and `poll` throw `InvalidTopicException`. Earlier clients wait for such a topic as for a missing one.
-const KNOWS_INVALID_TOPICS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 1, 0), true)];
 
 /// A partition leader whose address is known (`LeaderAndEpoch`).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -160,7 +157,7 @@ impl Metadata {
             topic_ids: BTreeMap::new(),
             refused: Vec::new(),
             has_new_refusal: false,
-            knows_invalid_topics: era.release.look_up(KNOWS_INVALID_TOPICS) == Some(&true),
+            knows_invalid_topics: era.rules.invalid_topic.throws(),
             awaits_topics: false,
             creates_topics: false,
             needs_creation_flag: false,

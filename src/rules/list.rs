@@ -512,6 +512,8 @@ rules! {
     abandoned_reassignment: controller::abandoned_reassignment::AbandonedReassignment,
     [minor]
     round_robin_batch: client::round_robin_batch::RoundRobinBatch,
+    invalid_topic: client::invalid_topic::InvalidTopic,
+    listener_exception: client::listener_exception::ListenerException,
     client_append_time: leader::client_append_time::ClientAppendTime,
     offset_gaps: leader::offset_gaps::OffsetGaps,
     invalid_timestamp: leader::invalid_timestamp::InvalidTimestamp,

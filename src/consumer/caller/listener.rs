@@ -16,13 +16,9 @@
 
 use crate::consumer::Consumer;
 use crate::consumer::membership::{Phase, RebalanceEvent};
-use crate::era::Release;
 use crate::ids::TopicPartition;
 use crate::time::Time;
 use std::collections::VecDeque;
-
-/// Whether a listener's exception reaches the application. Earlier consumers only log it.
-const RETHROWS: &[(Release, bool)] = &[(Release::FIRST, false), (Release::new(2, 4, 0), true)];
 
 #[derive(Clone, Default, Debug)]
 pub(in crate::consumer) struct Listener {
@@ -103,7 +99,7 @@ impl Consumer {
 
     /// Handles the exception of the listener for an event.
     pub(super) fn on_listener_exception(&mut self, event: &RebalanceEvent, is_in_poll: bool) {
-        if self.era.release.look_up(RETHROWS) != Some(&true) {
+        if !self.era.rules.listener_exception.is_rethrown() {
             return;
         }
         let is_classic = self.member_mut().membership.is_classic();

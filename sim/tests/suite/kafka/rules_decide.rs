@@ -36,6 +36,9 @@ const PREVENTS_A_FLAW: &str = "no release has it: `why.rs` checks that it preven
 const OF_ADMIN_REQUESTS: &str =
     "the values differ only for admin requests that are invalid or unusual, which the stories do not send";
 
+const OF_OWN_CLIENTS: &str =
+    "only the clients of a Rust test reach it; the tests of the library show each value";
+
 const OF_PERMISSIONS: &str = "no story has a client with only the permission in which the values differ";
 
 const OF_FILES: &str = "the values differ in the contents of a file, which are not part of a run's hash";
@@ -373,6 +376,8 @@ const EXCEPTIONS: &[(&str, &[&str], &str)] = &[
         "committed offsets below the log start are reused, which the checkers' recomputation in \
              tests treats as an error",
     ),
+    ("invalid-topic", &["waits", "throws"], OF_OWN_CLIENTS),
+    ("listener-exception", &["logged", "rethrown"], OF_OWN_CLIENTS),
     ("described-topic", &["defaults", "unknown-topic"], OF_ADMIN_REQUESTS),
     ("list-operations", &["keep-repeats", "skip-repeats"], OF_ADMIN_REQUESTS),
     ("invalid-config-error", &["invalid-request", "invalid-config"], OF_ADMIN_REQUESTS),
