@@ -1,7 +1,7 @@
 //! Decides whether a value of a setting is modelled, harmless or refused.
 //!
-//! The config structs accept a refused setting and ignore it, so that a stored file with one still plays. Whoever takes
-//! a setting from a user must therefore ask [`class_of`].
+//! The config structs accept a refused setting and ignore it, so that a stored file with one still plays. Code that
+//! takes a setting from a user must therefore ask [`class_of`].
 
 use super::partitioner::PartitionerClass;
 use super::prefixed::overridden_for_listener;

@@ -312,8 +312,8 @@ impl Consumer {
         self.client.call(offsets(next_offsets).map(Method::CommitOffsetsAsync), drop)
     }
 
-    /// Like [`Consumer::commit_async`], with an `OffsetCommitCallback`. It runs inside a later `poll` or commit. `close`
-    /// runs it too, unless the consumer is a classic one without `enable.auto.commit`.
+    /// Like [`Consumer::commit_async`], with an `OffsetCommitCallback`. It runs inside a later `poll` or commit.
+    /// `close` runs it too, unless the consumer is a classic one without `enable.auto.commit`.
     ///
     /// # Errors
     /// If the consumer has no `group.id`, or is closed.

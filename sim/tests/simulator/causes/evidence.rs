@@ -311,13 +311,19 @@ fn a_flaw_without_evidence_causes_no_unrelated_violation() {
 fn a_skip_by_an_offset_of_a_deleted_topic_is_attributed_to_the_kept_position() {
     for (plan, property) in [
         (include_str!("../checkers/found_plans/slow-commit-for-deleted-topic.json"), "at-least-once"),
-        (include_str!("../checkers/found_plans/offset-outlives-its-topic.json"), "at-least-once"),
         (include_str!("../checkers/found_plans/truncation-of-deleted-topic.json"), "at-least-once"),
         (include_str!("../checkers/found_plans/start-of-deleted-topic.json"), "no-silent-gap"),
     ] {
         let causes = causes(&found(plan), &[property], &names_of);
         assert_eq!(causes.to_string(), format!("{property}: KIP-516 (kept-position)"));
     }
+}
+
+#[test]
+fn a_member_of_a_consumer_group_does_not_get_an_offset_that_has_outlived_its_topic() {
+    let case = found(include_str!("../checkers/found_plans/offset-outlives-its-topic.json"));
+    let result = case.first(false).unwrap().result;
+    assert!(result.unmet.is_none() && result.violations.is_empty(), "{:?}", result.violations);
 }
 
 #[test]

@@ -83,8 +83,8 @@ fn a_range_of_releases_is_followed_by_the_releases_that_were_run() {
 const WRITERS: [(&str, &str); 5] = [
     ("view x.json -o out.json", "<!doctype html>"),
     ("sweep x.json --set linger.ms=0,1 --format html -o out.json", "<!doctype html>"),
-    ("shrink x.json --tries 1 -o out.json", "{\n  \"format\": 3,"),
-    ("new out.json", "{\n  \"format\": 3,"),
+    ("shrink x.json --tries 1 -o out.json", "{\n  \"format\": 4,"),
+    ("new out.json", "{\n  \"format\": 4,"),
     ("museum --wing replication --era 3.9 --trials 1 --file out.json", "{\n  \"grammar\": 1,"),
 ];
 

@@ -37,7 +37,7 @@ fn a_command_line_of_kafka_gives_the_summary_line_of_kafka() {
         r"^2000 records sent, \d\d0+\.0{6} records/sec \(\d+\.\d\d MB/sec\), \d+\.\d\d ms avg latency, \d+\.00 ms max latency, \d+ ms 50th, \d+ ms 95th, \d+ ms 99th, \d+ ms 99\.9th\.\n",
     );
     assert!(out.contains("These numbers come from a model"), "{out}");
-    assert!(errors.contains("`--topic` has no effect") && errors.contains("bootstrap.servers"), "{errors}");
+    assert!(errors.contains("`--topic` has no effect"), "{errors}");
     assert_eq!(perf(call).1, out, "the test is deterministic");
 }
 

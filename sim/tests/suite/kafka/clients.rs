@@ -38,14 +38,9 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
     (
         "consumer/share_consumer/mod.rs",
         "cannot be deserialized",
-        Effect::Documented("A share consumer accepted a corrupt batch"),
+        Effect::Unreachable("simulated applications have no deserializers"),
     ),
     ("consumer/caller/listener.rs", "onPartitionsLost", Effect::None("a lost partition cannot be committed")),
-    (
-        "consumer/caller/listener.rs",
-        "auto-commits before",
-        Effect::Documented("before the rebalance listener runs"),
-    ),
     ("client/mod.rs", "DNS", Effect::Unreachable("the address of a node never changes")),
     ("client/mod.rs", "bootstrap connections", Effect::Documented("keep using a bootstrap connection")),
     (
@@ -136,7 +131,6 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
         Effect::Unreachable("the calls of a Rust test have no argument for them"),
     ),
     ("consumer/fetcher.rs", "CRC", Effect::None("in Kafka the position does not pass that batch either")),
-    ("consumer/fetcher.rs", "Kafka throws", Effect::Documented("stopped reading a partition")),
     (
         "consumer/member/mod.rs",
         "separate blocking call",
@@ -147,7 +141,7 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
     (
         "consumer/member/consumer_protocol.rs",
         "outside of `poll`",
-        Effect::Documented("A new assignment waited for the consumer's next poll"),
+        Effect::Documented("A new assignment waits for the consumer's next poll"),
     ),
     (
         "consumer/member/consumer_protocol.rs",

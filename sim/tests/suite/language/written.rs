@@ -122,7 +122,7 @@ fn writing_a_parsed_scenario_keeps_its_default_release() {
 #[test]
 fn the_writer_uses_the_style_of_the_scenario_files() {
     let text = r#"{
-  "format": 3,
+  "format": 4,
   "title": "t",
   "about": [
     "One line."

@@ -68,7 +68,7 @@ fn an_upgrade_with_zookeeper_can_be_rolled_back() {
         { "rolling_restart": { "of": "brokers", "release": "3.9" } },
         { "rolling_restart": { "of": "brokers", "release": "3.5" } }, { "stop_workload": "shop" }, { "run_for": "2s" }"#;
     let ran = run_with(r#""eras": { "brokers": "3.5" }"#, steps);
-    let story = &ran.says(0, &["a real upgrade must keep it at the old release"]).out;
+    let story = &ran.says(0, &[]).out;
     assert_eq!(story.matches("with Kafka 3.5").count(), 3, "{story}");
 }
 

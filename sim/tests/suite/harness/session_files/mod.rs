@@ -323,7 +323,7 @@ fn a_bad_session_file_gets_one_error() {
         assert!(code == 2 && text.is_empty() && errors.contains(expected), "{expected}: {errors}");
     };
     let frame = entries(FORMAT_1).into_iter().find(|at| FORMAT_1[*at] == b'F').unwrap();
-    refused("has session format 7", &|file| file[14] = b'7');
+    refused("has session format 8", &|file| file[14] = b'8');
     refused("its first line", &|file| file[14] = b'x');
     refused("has no cluster configuration", &|file| file.truncate(40));
     refused(&format!("the entry at byte {frame} has a wrong checksum"), &|file| file[frame + HEADER] ^= 1);

@@ -56,7 +56,7 @@ fn a_refused_login_fails_a_call_before_its_timeout() {
 
 #[test]
 fn an_older_broker_gets_the_older_api() {
-    for release in ["0.11", "2.4", "3.9"] {
+    for release in ["0.11.0", "2.4", "3.9"] {
         trial::cluster().era(release).seeds(0..2).check(|cluster| {
             let admin = cluster.kafka().admin();
             cluster.block_on(admin.create_topics([NewTopic::with_assignment("orders", &[&[2, 1]])])).unwrap();

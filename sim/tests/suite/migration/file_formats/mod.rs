@@ -74,10 +74,10 @@ fn the_format_decides_what_drop_means() {
             let result = run(&ready, first_era(&ready), 0, false).expect("the run starts");
             assert_eq!(result.unmet.is_none(), passes, "{text}");
             assert!(ready.warnings().is_empty(), "{text}");
-            // Whichever file format version a scenario was read from, Trial writes it in version 3. Parsing the written
+            // Whichever file format version a scenario was read from, Trial writes it in version 4. Parsing the written
             // file must give an equal scenario.
             let written = write(ready.scenario());
-            assert!(written.starts_with("{\n  \"format\": 3,\n"), "{written}");
+            assert!(written.starts_with("{\n  \"format\": 4,\n"), "{written}");
             assert_eq!(&scenario(&written), ready.scenario());
             assert_eq!(
                 &serde_json::from_str::<Scenario>(&written).expect("serde reads it"),
@@ -279,7 +279,7 @@ fn every_scenario_that_trial_ships_states_its_format() {
     for path in files {
         let text = std::fs::read_to_string(&path).expect("the file can be read");
         let is_scenario = text.contains(r#""steps":"#);
-        assert!(!is_scenario || text.contains(FORMAT_3), "{} lacks {FORMAT_3}", path.display());
+        assert!(!is_scenario || text.contains(r#""format": 4,"#), "{} lacks the format 4", path.display());
     }
 }
 
@@ -305,9 +305,9 @@ fn a_comment_without_an_end_is_reported_at_its_start() {
 
 #[test]
 fn an_unknown_format_is_one_error() {
-    let said = error(r#"{ "teleport": 1, "steps": [{ "warp": 9 }], "format": 4 }"#);
+    let said = error(r#"{ "teleport": 1, "steps": [{ "warp": 9 }], "format": 5 }"#);
     assert!(
-        said.starts_with("x.json:1:54: this file uses scenario format 4, but Trial") && !said.contains('\n'),
+        said.starts_with("x.json:1:54: this file uses scenario format 5, but Trial") && !said.contains('\n'),
         "{said}"
     );
     assert!(error(&lost_answer(r#""format": 0,"#, "", ACKED)).contains("reads formats 1 to 4"));
