@@ -141,12 +141,12 @@ settings! {
         connections_max_idle: span_limit("connections.max.idle.ms") else None,
         auto_offset_reset: offset_reset("auto.offset.reset") else OffsetReset::Latest,
         allow_auto_create_topics: boolean("allow.auto.create.topics") else true,
-        creates_topics: true,
         client_rack: text("client.rack") else None,
         isolation: isolation("isolation.level") else IsolationLevel::ReadUncommitted,
         acknowledges_explicitly: is_strict_mode("share.acknowledgement.mode") else false,
         has_record_limit: is_strict_mode("share.acquire.mode") else false,
         ..
+        creates_topics: true,
         group: group.clone(),
     }
 }
