@@ -1,5 +1,5 @@
-//! A broker answers a Metadata request for an illegal topic name with INVALID_TOPIC_EXCEPTION. A client that ignores the
-//! error waits for the topic, so a `send` blocks for `max.block.ms`.
+//! A broker answers a Metadata request for an illegal topic name with INVALID_TOPIC_EXCEPTION. A client that ignores
+//! the error waits for the topic, so a `send` blocks for `max.block.ms`.
 
 use crate::era::Release;
 

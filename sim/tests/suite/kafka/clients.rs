@@ -130,7 +130,6 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
         "offsets that the application chooses",
         Effect::Unreachable("the calls of a Rust test have no argument for them"),
     ),
-    ("consumer/fetcher.rs", "CRC", Effect::None("in Kafka the position does not pass that batch either")),
     (
         "consumer/member/mod.rs",
         "separate blocking call",

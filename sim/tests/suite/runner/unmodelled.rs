@@ -43,6 +43,14 @@ fn with_tiered_storage(format: u64) -> Folder {
     )
 }
 
+/// Returns files of format 3 with a refused setting and with a refused step, each with words of its reason.
+fn stored_files() -> [(Folder, &'static str); 2] {
+    [
+        (with_tiered_storage(3), "remote.storage.enable"),
+        (during_a_send(3, jump("producer-1", "5m")), "Java client"),
+    ]
+}
+
 #[test]
 fn a_clock_fault_that_a_java_client_would_notice_is_refused() {
     let drift = |parts| json!({ "skew_clock": { "node": "producer-1", "parts_per_million": parts } });
@@ -129,11 +137,7 @@ fn a_new_file_with_a_refused_setting_is_not_played() {
 
 #[test]
 fn a_stored_file_plays_without_a_verdict() {
-    let cases = [
-        (with_tiered_storage(3), "remote.storage.enable"),
-        (during_a_send(3, jump("producer-1", "5m")), "Java client"),
-    ];
-    for (folder, reason) in cases {
+    for (folder, reason) in stored_files() {
         for command in [
             "run s.json",
             "run s.json --zoom story",
@@ -159,10 +163,10 @@ fn a_stored_file_plays_without_a_verdict() {
 
 #[test]
 fn a_command_that_only_judges_says_why_it_cannot() {
-    for folder in [with_tiered_storage(3), during_a_send(3, jump("producer-1", "5m"))] {
+    for (folder, reason) in stored_files() {
         for command in ["why s.json", "sweep s.json --set acks=1,all", "eras s.json", "shrink s.json"] {
             let ran = folder.trial(command);
-            ran.says(2, &["not judged", "`trial run`"]);
+            ran.says(2, &[reason, "`trial run`"]);
             assert!(!ran.out.contains("no promise was broken"), "{command}: {}", ran.out);
         }
     }
