@@ -233,6 +233,13 @@ impl AdminClient {
         self.fail(call, AdminError::Api(OperatorError::new(error, partition.to_string())));
     }
 
+    /// Makes the next call look up the leaders for which a request has timed out.
+    fn forget_leaders(&mut self, request: &Request) {
+        if Destination::of(request) == Destination::Leaders {
+            routing::partitions(request).iter().for_each(|partition| _ = self.leaders.remove(partition));
+        }
+    }
+
     /// Makes one task for each leader. The partitions without a leader are looked up at `lookup_at`.
     fn split(&mut self, task: &Task, leaders: Vec<(TopicPartition, Option<BrokerId>)>, lookup_at: Time) {
         let mut by_leader: SortedMap<Option<BrokerId>, Vec<TopicPartition>> = SortedMap::new();
@@ -339,6 +346,7 @@ impl AdminClient {
         for mut task in std::mem::take(&mut self.tasks) {
             let deadline = self.calls.get(&task.call).expect("a call is open while it has tasks").deadline;
             if deadline <= env.now {
+                self.forget_leaders(&task.request);
                 self.fail(task.call, timed_out(&task));
                 continue;
             }
