@@ -24,6 +24,7 @@ const POLL: Duration = Duration::from_millis(100);
 type LaterResult = Pin<Box<dyn Future<Output = Result<String, Error>>>>;
 
 /// Something that a script has named.
+#[expect(clippy::large_enum_variant, reason = "a script names only a few things")]
 enum Named {
     Producer(Producer),
     Consumer(ScriptedConsumer),

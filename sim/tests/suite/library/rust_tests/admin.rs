@@ -267,7 +267,7 @@ fn a_failure_with_every_kind_of_argument_replays() {
             admin.alter_partition_reassignments([("t-1", Some(vec![1, 0]))]).await?;
             admin.create_acls([acl.clone()]).await?;
             admin.describe_acls(AclBindingFilter::default()).await?;
-            assert_eq!(admin.delete_acls([acl.to_filter()]).await?, [acl.clone()]);
+            assert_eq!(admin.delete_acls([acl.to_filter()]).await?, std::slice::from_ref(&acl));
             admin.list_topics().await
         };
         assert_eq!(cluster.block_on(calls).unwrap(), ["orders", "t"]);
