@@ -164,10 +164,20 @@ fn a_stored_file_plays_without_a_verdict() {
 #[test]
 fn a_command_that_only_judges_says_why_it_cannot() {
     for (folder, reason) in stored_files() {
-        for command in ["why s.json", "sweep s.json --set acks=1,all", "eras s.json", "shrink s.json"] {
+        for command in ["why s.json", "eras s.json"] {
             let ran = folder.trial(command);
             ran.says(2, &[reason, "`trial run`"]);
             assert!(!ran.out.contains("no promise was broken"), "{command}: {}", ran.out);
         }
     }
+    for command in ["sweep s.json --set acks=1,all", "shrink s.json"] {
+        with_tiered_storage(3).trial(command).says(2, &["remote.storage.enable", "not judged"]);
+    }
+}
+
+#[test]
+fn a_sweep_gives_no_verdict_for_a_run_with_a_refused_step() {
+    let ran = during_a_send(3, jump("producer-1", "5m")).trial("sweep s.json --set acks=1,all");
+    assert_eq!(ran.out.matches("run aborted").count(), 2, "{}", ran.out);
+    assert!(!ran.out.contains("no promise was broken"), "{}", ran.out);
 }
