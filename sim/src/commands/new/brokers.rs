@@ -73,7 +73,7 @@ impl<'a> Brokers<'a> {
                 });
                 importer.simulated(&properties, ConfigKind::Broker)
             })
-            .collect::<Result<_, _>>()?;
+            .collect();
         let racks: Vec<_> =
             each.iter_mut().map(|own| own.remove(RACK).filter(|rack| !rack.is_empty())).collect();
         let shared = take_shared(&mut each);
@@ -84,7 +84,7 @@ impl<'a> Brokers<'a> {
         }
         let mut brokers = Brokers { all, shared };
         brokers.note_numbers(&mut importer.notes);
-        brokers.complete_racks(options, input, needs_racks, importer)?;
+        brokers.complete_racks(options, input, needs_racks, importer);
         Ok(brokers)
     }
 
@@ -107,53 +107,56 @@ impl<'a> Brokers<'a> {
         }
     }
 
-    /// Generates racks if the options or the incident ask for them, and drops those that are too incomplete to use.
-    /// Those would only decide which brokers get the replicas, unless consumers fetch from their own rack.
+    /// Generates racks if the options or the incident ask for them, or if one file with a rack stands for all brokers.
     fn complete_racks(
         &mut self,
         options: &Options,
         input: &Input,
         needs_racks: bool,
         importer: &mut Importer,
-    ) -> Result<(), Problem> {
+    ) {
         let described = self.all.iter().filter(|broker| broker.server.is_some()).count();
-        let with_rack = self.racks().iter().flatten().count();
-        let first = importer.origins.get(RACK).filter(|_| with_rack > 0);
+        let racks = self.racks();
+        let known = racks.iter().enumerate().find_map(|(index, rack)| Some((index, rack.as_ref()?)));
+        let first = importer.origins.get(RACK).filter(|_| known.is_some());
+        let incomplete = first.filter(|_| racks.contains(&None));
+        // Consumers choose a replica by the name of its rack, so those names cannot be assumed.
+        let has_selector = self.shared.get(SELECTOR).is_some_and(|class| !class.is_empty());
         let notes = &mut importer.notes;
-        let generated = match (options.racks, &input.racks_from_kubernetes) {
-            (Some(count), _) => Some(count as usize),
-            (None, Some(place)) => {
-                let racks = counted(USUAL.min(self.all.len()) as u64, "rack", "racks");
-                notes.at(
-                    place,
-                    format!("the racks come from Kubernetes; {racks} assumed, unless you give --racks"),
-                );
-                Some(USUAL)
-            }
-            (None, None) => (needs_racks && described < 2).then_some(USUAL),
-        };
-        if let Some(count) = generated {
-            first.inspect(|place| notes.at(place, "broker.rack is replaced by generated racks"));
-            for (index, broker) in self.all.iter_mut().enumerate() {
-                broker.own.insert(RACK.to_owned(), char::from(b'a' + (index % count) as u8).to_string());
-            }
-        } else if let Some(place) = first.filter(|_| with_rack < self.all.len()) {
+        let assumed = counted(USUAL.min(racks.len()) as u64, "rack", "racks");
+        let mut names = Vec::from_iter(
+            (0..options.racks.map_or(USUAL, |count| count as usize))
+                .map(|index| char::from(b'a' + index as u8).to_string()),
+        );
+        if options.racks.is_some() {
+            first.inspect(|place| notes.at(place, "--racks overrides broker.rack"));
+        } else if let Some(place) = &input.racks_from_kubernetes {
+            notes.at(
+                place,
+                format!("the racks come from Kubernetes; {assumed} assumed, unless you give --racks"),
+            );
+        } else if let Some((place, (index, rack))) = incomplete.zip(known) {
             // With ZooKeeper, Kafka's tools refuse to place replicas if only some brokers have a rack.
-            let is_kept = importer.uses_kraft && described == self.all.len();
-            let advice = "give each broker's file with its rack, or use --racks";
-            if !is_kept {
-                if self.shared.get(SELECTOR).is_some_and(|class| !class.is_empty()) {
-                    let what =
-                        format!("the racks of only some brokers are known, but `{SELECTOR}` depends on them");
-                    return Err(place.problem(what).help(advice));
-                }
-                self.all.iter_mut().for_each(|broker| drop(broker.own.remove(RACK)));
+            if importer.uses_kraft && described == racks.len() {
+                return;
             }
-            let effect =
-                if is_kept { "the others are simulated without one" } else { "broker.rack is not copied" };
-            notes.at(place, format!("the racks of only some brokers are known, so {effect}; {advice}"));
+            if described > 1 || has_selector {
+                let problem = place.problem("the racks of only some brokers are known");
+                return notes.refuse(problem.help("give each broker's file with its rack, or use --racks"));
+            }
+            notes.at(
+                place,
+                format!("only this broker's rack is known; {assumed} assumed, unless you give --racks"),
+            );
+            names.retain(|name| name != rack);
+            names.truncate(USUAL - 1);
+            names.insert(index % USUAL, rack.clone());
+        } else if !needs_racks || described > 1 || known.is_some() {
+            return;
         }
-        Ok(())
+        for (broker, name) in self.all.iter_mut().zip(names.iter().cycle()) {
+            broker.own.insert(RACK.to_owned(), name.clone());
+        }
     }
 }
 

@@ -51,7 +51,7 @@ pub(super) fn read(
         (None, None) => recognize(&properties, kind, &start, &mut importer.notes)?,
     };
     match library {
-        ClientLibrary::Java => Ok(Client { settings: importer.simulated(&properties, kind)?, era: None }),
+        ClientLibrary::Java => Ok(Client { settings: importer.simulated(&properties, kind), era: None }),
         ClientLibrary::Librdkafka => translate(&properties, kind, &start, importer),
     }
 }
@@ -92,7 +92,7 @@ fn translate(
     start: &Place,
     importer: &mut Importer,
 ) -> Result<Client, Problem> {
-    let mut translation = Translation::of(properties, kind, &mut importer.notes)?;
+    let mut translation = Translation::of(properties, kind, &mut importer.notes);
     let oldest =
         importer.eras.iter().min_by_key(|era| era.release).expect("a scenario has a release").clone();
     // With brokers that lack transactions, librdkafka does without these two, and Java's client would fail.
@@ -108,13 +108,14 @@ fn translate(
         era = Some(if is_recent && !translation.fits(&older) { newest } else { older });
     }
     let of_client = era.clone().map_or_else(|| importer.eras.clone(), |era| vec![era]);
-    let properties = translation.into_properties(&of_client, start);
+    let mut properties = translation.into_properties(&of_client, start);
     if let Some(codec) =
         properties.iter().find(|it| it.name == "compression.type" && !is_placeholder(&it.value))
         && check(kind, &oldest, &[(codec.name.clone(), codec.value.clone())]).is_err()
     {
         let problem = codec.place.problem(format!("Kafka {oldest} does not have this compression"));
-        return Err(problem.help("write `none`, which librdkafka then uses"));
+        importer.notes.refuse(problem.help("write `none`, which librdkafka then uses"));
+        properties.retain(|it| it.name != "compression.type");
     }
     let of_cluster = std::mem::replace(&mut importer.eras, of_client);
     let settings = importer.simulated(&properties, kind);
@@ -125,5 +126,5 @@ fn translate(
         start.file,
         kind.name()
     ));
-    Ok(Client { settings: settings?, era })
+    Ok(Client { settings, era })
 }

@@ -131,10 +131,8 @@ fn add_separate(
         add_undescribed(cluster, servers, brokers, &mut importer.notes);
         return Ok(());
     }
-    let mut each: Vec<Settings> = described
-        .iter()
-        .map(|it| importer.simulated(&it.node.properties, ConfigKind::Broker))
-        .collect::<Result<_, _>>()?;
+    let mut each: Vec<Settings> =
+        described.iter().map(|it| importer.simulated(&it.node.properties, ConfigKind::Broker)).collect();
     let shared = take_shared(&mut each);
     let mut entries = vec![json!(shared)];
     // The controllers with known ids come first, in the order of their ids.

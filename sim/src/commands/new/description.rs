@@ -4,7 +4,6 @@ use super::brokers::{Brokers, USUAL};
 use super::clients::{self, Client, INSTANCE_ID};
 use super::cluster_size::{self, ClusterSize};
 use super::import::Importer;
-use super::notes::Notes;
 use super::options::{ControlPlane, Options, Template};
 use super::servers::Servers;
 use super::sources::found::Input;
@@ -53,15 +52,27 @@ pub struct Description {
 
 impl Description {
     pub fn of(options: &Options, incident: Template) -> Result<Description, Problem> {
-        let mut notes = Notes::default();
+        let mut importer = Importer::default();
+        let description = Description::imported(options, incident, &mut importer);
+        let description = importer.notes.unless_refused(description)?;
+        Ok(Description { notes: importer.notes.into_sentences(), origins: importer.origins, ..description })
+    }
+
+    /// Leaves the notes, the refusals and the origins in `importer`.
+    fn imported(
+        options: &Options,
+        incident: Template,
+        importer: &mut Importer,
+    ) -> Result<Description, Problem> {
+        let notes = &mut importer.notes;
         let budget = Budget::default();
-        let input = Input::read(&options.server_properties, options.topics.as_deref(), &budget, &mut notes)?;
-        let servers = Servers::of(&input.nodes, &mut notes)?;
-        let (eras, control_plane) = release::choose(options, &servers, &mut notes)?;
+        let input = Input::read(&options.server_properties, options.topics.as_deref(), &budget, notes)?;
+        let servers = Servers::of(&input.nodes, notes)?;
+        let (eras, control_plane) = release::choose(options, &servers, notes)?;
         let uses_kraft = control_plane != Some(ControlPlane::Zookeeper);
         let is_release_assumed =
             options.era.is_none() && input.nodes.iter().all(|node| node.release.is_none());
-        let mut importer = Importer {
+        *importer = Importer {
             is_release_assumed,
             uses_kraft,
             is_control_plane_assumed: uses_kraft
@@ -69,15 +80,14 @@ impl Description {
                 && matches!(servers.control_plane(), Ok(None))
                 && (eras[0].has_zookeeper() || is_release_assumed),
             eras,
-            notes,
+            notes: std::mem::take(notes),
             ..Importer::default()
         };
-        let brokers =
-            Brokers::of(options, (&input, &servers), incident == Template::RackFailure, &mut importer)?;
+        let brokers = Brokers::of(options, (&input, &servers), incident == Template::RackFailure, importer)?;
         let entries = brokers.all.iter().enumerate().map(|(id, it)| (format!("broker-{id}"), json!(it.own)));
         let mut cluster = json!({ "brokers": Map::from_iter(entries), "settings": brokers.shared });
-        controllers::add(&mut cluster, control_plane, (&input, &servers, &brokers), &mut importer)?;
-        let topics = topics::all(options, &input, &brokers, &mut importer)?;
+        controllers::add(&mut cluster, control_plane, (&input, &servers, &brokers), importer)?;
+        let topics = topics::all(options, &input, &brokers, importer)?;
         let busy_topics = topics.keys().filter(|name| !topics::is_reserved(name)).cloned().collect();
         // A scenario without these settings gets lower ones that fit its brokers, but the user's cluster does not.
         if !options.server_properties.is_empty() && brokers.all.len() < DEFAULT_FACTOR {
@@ -108,8 +118,8 @@ impl Description {
             risks: importer.notes.risks(),
             origins: BTreeMap::new(),
         };
-        description.add_clients(options, incident, &budget, &mut importer)?;
-        Ok(Description { notes: importer.notes.into_sentences(), origins: importer.origins, ..description })
+        description.add_clients(options, incident, &budget, importer)?;
+        Ok(description)
     }
 
     fn add_clients(

@@ -67,6 +67,21 @@ pub(super) fn unresolved(property: &Property) -> Problem {
     property.place.problem(what).help("write the value that it has in your cluster, or remove the setting")
 }
 
+/// Checks that a setting which Apache Kafka lacks does not change where Confluent Server keeps records.
+fn check_not_of_confluent(property: &Property) -> Result<(), Problem> {
+    let Property { name, value, place, .. } = property;
+    let feature = match name.strip_prefix("confluent.") {
+        Some("tier.enable") if !value.eq_ignore_ascii_case("false") => "tiered storage",
+        Some(own) if own.ends_with("placement.constraints") && !value.is_empty() => "replica placement",
+        _ => return Ok(()),
+    };
+    let what = format!(
+        "Trial cannot simulate `{}`: it has Apache Kafka, without the {feature} of Confluent Server",
+        property.written_name()
+    );
+    Err(place.problem(what).help("remove the setting"))
+}
+
 fn is_harmless(class: &SettingClass) -> bool {
     matches!(class, SettingClass::Harmless { .. })
 }
@@ -98,11 +113,9 @@ pub(super) struct Importer {
 }
 
 impl Importer {
-    /// Returns the settings that Trial models, and adds notes about the others.
-    ///
-    /// # Errors
-    /// If Kafka rejects a value, or if a setting changes the outcome and cannot be copied.
-    pub fn simulated(&mut self, properties: &[Property], kind: ConfigKind) -> Result<Settings, Problem> {
+    /// Returns the settings that Trial models, and adds notes about the others. It refuses a value that Kafka rejects,
+    /// and a setting that changes the outcome and cannot be copied.
+    pub fn simulated(&mut self, properties: &[Property], kind: ConfigKind) -> Settings {
         let dirs =
             ["log.dirs", "log.dir"].iter().find_map(|name| properties.iter().find(|it| it.name == *name));
         let has_one_directory =
@@ -112,18 +125,26 @@ impl Importer {
             if has_one_directory && LogDirsConfig::SETTINGS.contains(&property.name.as_str()) {
                 let remark = "not copied, because they matter only with several log directories";
                 self.notes.list(&property.place, remark, property.written_name());
-            } else if self.is_copied(property, kind)? {
-                copied.push(property);
+                continue;
+            }
+            match self.is_copied(property, kind) {
+                Ok(true) => copied.push(property),
+                Ok(false) => {}
+                Err(problem) => self.notes.refuse(problem),
             }
         }
-        let settings = Vec::from_iter(copied.iter().map(|it| (it.name.clone(), it.value.clone())));
+        let mut settings = Vec::from_iter(copied.iter().map(|it| (it.name.clone(), it.value.clone())));
         for era in &self.eras {
-            check(kind, era, &settings).map_err(|error| refusal(&copied, kind, era, &error))?;
+            while let Err(error) = check(kind, era, &settings) {
+                self.notes.refuse(refusal(&copied, kind, era, &error));
+                copied.retain(|it| it.name != error.name);
+                settings.retain(|(name, _)| *name != error.name);
+            }
         }
         for property in copied {
             self.origins.entry(property.name.clone()).or_insert_with(|| property.place.clone());
         }
-        Ok(settings.into_iter().collect())
+        settings.into_iter().collect()
     }
 
     /// Returns whether a setting is to be copied. If it is not used in another way either, adds a note.
@@ -131,6 +152,7 @@ impl Importer {
         let (Property { name, value, place, .. }, written) = (property, property.written_name());
         let is_of_broker = kind == ConfigKind::Broker;
         let remark = if Definition::find(kind, name).is_none() && !config::is_passed_on(kind, name) {
+            check_not_of_confluent(property)?;
             self.note_unknown(property, kind);
             return Ok(false);
         } else if is_of_broker && config::is_of_other_control_plane(name, self.uses_kraft) {
@@ -139,7 +161,7 @@ impl Importer {
                 let what = format!(
                     "Kafka ignores `{written}` with {own}, and your files do not say that you use {own}"
                 );
-                return Err(place.problem(what).help("give your --control-plane"));
+                return Err(place.problem(what).help("give --control-plane zookeeper, kraft or combined"));
             }
             format!("ignored by Kafka with {own}")
         } else if is_of_broker && LAYOUT.contains(&name.as_str()) {

@@ -1,7 +1,10 @@
 //! The notes in which `trial new` says what it has assumed, and which parts of the user's files it has not used.
+//!
+//! Refused settings are collected here too, so that one error names all of them.
 
 use crate::formats::properties::{Place, Property};
 use kafka::collections::{SortedMap, SortedSet};
+use simulator::language::syntax::problem::Problem;
 use std::fmt::Display;
 use std::sync::Arc;
 
@@ -15,6 +18,7 @@ pub(super) struct Notes {
     skipped: SortedMap<Arc<str>, SortedSet<usize>>,
     /// Each risk that a scenario cannot hold, with the lines that have it.
     risks: SortedMap<&'static str, SortedSet<String>>,
+    refusals: Vec<Problem>,
 }
 
 impl Notes {
@@ -59,7 +63,23 @@ impl Notes {
         self.skipped.entry(Arc::clone(&place.file)).or_default().insert(place.line);
     }
 
+    /// Records a setting that the draft cannot have. The caller goes on without it, until [`Notes::unless_refused`].
+    pub fn refuse(&mut self, problem: Problem) {
+        self.refusals.push(problem);
+    }
+
+    /// Returns `result` if nothing was refused, and otherwise all refusals with its own error.
+    pub fn unless_refused<T>(&mut self, result: Result<T, Problem>) -> Result<T, Problem> {
+        if self.refusals.is_empty() {
+            return result;
+        }
+        let mut seen = SortedSet::new();
+        let all = std::mem::take(&mut self.refusals).into_iter().chain(result.err());
+        Err(Problem::first_of(all.filter(|problem| seen.insert(problem.what.clone()))))
+    }
+
     pub fn append(&mut self, other: Notes) {
+        self.refusals.extend(other.refusals);
         self.sentences.extend(other.sentences);
         for (remark, (files, names)) in other.lists {
             let own = self.lists.entry(remark).or_default();

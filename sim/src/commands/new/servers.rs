@@ -189,7 +189,10 @@ impl<'a> Servers<'a> {
             {
                 let problem =
                     given.place.problem(format!("the id {id} already belongs to the node at {first}"));
-                return Err(problem.help("each node needs its own id, and each file must be given only once"));
+                return Err(problem.help(match first.file == given.place.file && *first != given.place {
+                    true => "each node needs its own id; of a file with several clusters, give a copy with only one",
+                    false => "each node needs its own id, and each file must be given only once",
+                }));
             }
             // Several files could also be the parts of one broker's configuration.
             let has_other_file = || self.brokers().any(|other| other.node.place.file != node.place.file);

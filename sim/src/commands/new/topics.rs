@@ -55,7 +55,7 @@ pub(super) fn all(
 }
 
 fn own(name: &str, topic: &Topic, brokers: &Brokers<'_>, importer: &mut Importer) -> Result<Value, Problem> {
-    let mut settings = importer.simulated(&topic.settings, ConfigKind::Topic)?;
+    let mut settings = importer.simulated(&topic.settings, ConfigKind::Topic);
     importer.origins.insert(name.to_owned(), topic.place.clone());
     renumber_throttles(&mut settings, &topic.place, brokers, &mut importer.notes);
     let mut spec = json!(settings);

@@ -294,3 +294,31 @@ fn a_broker_setting_that_a_system_cannot_have_is_refused() {
         assert!(!folder.path().join("system.yaml").exists());
     }
 }
+
+#[test]
+fn a_draft_has_the_settings_of_a_mounted_file_and_a_gap_for_those_of_a_topic() {
+    let compose = "services:
+  kafka:
+    image: apache/kafka:3.9.0
+    volumes: ['./server.properties:/mnt/shared/config/server.properties']
+  topics:
+    image: apache/kafka:3.9.0
+    command: |
+      sh -c 'kafka-topics.sh --create --topic state --partitions 2 --config cleanup.policy=compact;
+      kafka-topics.sh --create --topic plain --partitions 4 --config preallocate=true;
+      kafka-configs.sh --alter --topic state --add-config retention.ms=5,segment.ms=7;'
+  app:
+    build: .
+    environment: { KAFKA_BOOTSTRAP_SERVERS: 'kafka:9092' }
+";
+    let draft = draft_of(&[
+        ("compose.yaml", compose),
+        ("server.properties", "log.retention.hours=48\nssl.key.password=hunter2"),
+        ("Dockerfile", "FROM python:3\nCOPY . ."),
+        ("app.py", ""),
+    ]);
+    let gap = "state: '<fill in: 2, once a scenario file gives this topic cleanup.policy=compact and retention.ms=5 \
+        and segment.ms=7>'";
+    assert_has(&draft, &["log.retention.hours: 48", "plain: 4", gap]);
+    assert!(!draft.contains("hunter2"), "{draft}");
+}

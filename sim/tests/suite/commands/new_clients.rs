@@ -26,7 +26,8 @@ fn assert_has(settings: &Value, expected: Value) {
 #[test]
 fn a_producer_gets_the_values_and_the_defaults_of_librdkafka() {
     let text = "acks=1\nrequest.required.acks=-1\nqueue.buffering.max.ms=200\nqueue.buffering.max.kbytes=2048\n\
-        partitioner=consistent_random\ncompression.codec=LZ4\nsasl.password=hunter2\ngroup.id=shared";
+        partitioner=consistent_random\ncompression.codec=LZ4\nsasl.password=hunter2\ngroup.id=shared\n\
+        socket.timeout.ms=60000";
     let expected = json!({
         "acks": "all", "linger.ms": 200, "buffer.memory": 2_097_152, "compression.type": "lz4",
         "enable.idempotence": false, "delivery.timeout.ms": 300_000, "max.in.flight.requests.per.connection": 1_000_000,

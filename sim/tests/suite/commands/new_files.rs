@@ -299,6 +299,7 @@ fn a_setting_that_changes_the_outcome_is_never_dropped_or_replaced() {
     };
     for (line, options, help) in [
         ("remote.log.storage.system.enable=true", "", "tiered storage"),
+        ("confluent.tier.enable=true", "", "tiered storage"),
         ("num.replica.fetchers=300", "", "expected"),
         ("min.insync.replicas={{ isr }}", "", "is a placeholder"),
         ("log.message.format.version=0.10.2", "--era 2.8", "message format"),
@@ -320,9 +321,37 @@ fn a_setting_that_changes_the_outcome_is_never_dropped_or_replaced() {
         ("partition.assignment.strategy=a.B", "--consumer-properties c", "RangeAssignor"),
         ("spring.kafka.listener.ack-mode=record", "--consumer-properties c", "write `batch`"),
         ("spring.kafka.listener.concurrency=3", "--consumer-properties c", "--consumers"),
+        (
+            "spring.cloud.stream.kafka.binder.configuration.acks=1\nspring.kafka.producer.retries=1",
+            "--producer-properties c",
+            "Cloud",
+        ),
     ] {
         refuses(("c", text), options, ["c:1: ", help]);
     }
+}
+
+#[test]
+fn one_error_names_the_refused_settings_of_all_files() {
+    let server = "remote.log.storage.system.enable=true\nnum.partitions=none\nmin.insync.replicas=0";
+    let producer = "queue.buffering.max.messages=10\nbatch.num.messages=5";
+    let consumer = "spring.kafka.listener.ack-mode=manual\nspring.kafka.listener.concurrency=3\n\
+        spring.kafka.consumer.max-poll-records=${MOST}";
+    let options = "--producer-properties p --consumer-properties c";
+    let (_, ran) = new(&[("s1", server), ("p", producer), ("c", consumer)], options);
+    ran.says(2, &["s1:1: ", "s1:2: ", "s1:3: ", "p:1: ", "p:2: ", "c:1: ", "c:2: ", "c:3: "]);
+}
+
+#[test]
+fn a_rack_is_kept_or_refused() {
+    for (rack, expected) in [("east", ["east", "a", "b"]), ("a", ["a", "b", "c"])] {
+        let (folder, ran) = new(&[("s1", &format!("broker.rack={rack}"))], "");
+        ran.says(0, &["3 brokers in 3 racks"]);
+        let brokers = &cluster(&folder)["brokers"];
+        assert_eq!([0, 1, 2].map(|id| brokers[format!("broker-{id}")]["broker.rack"].clone()), expected);
+    }
+    let files = [("s1", "broker.id=1\nbroker.rack=east"), ("s2", "broker.id=2\nbroker.rack=west")];
+    new(&files, "--brokers 3").1.says(2, &["s1:2: the racks of only some brokers are known"]);
 }
 
 #[test]

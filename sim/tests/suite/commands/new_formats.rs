@@ -200,14 +200,32 @@ fn every_variable_of_a_docker_command_is_read() {
 }
 
 #[test]
-fn variables_that_bitnamis_image_ignores_for_a_mounted_file_are_refused() {
-    let compose = "services:\n  kafka:\n    image: bitnami/kafka:3.9\n    environment: [KAFKA_CFG_NODE_ID=1]\n    \
-        volumes: [./s.properties:/bitnami/kafka/config/server.properties]";
-    new(&[("s1", compose)], "").1.says(2, &["s1:5: Bitnami's image ignores the variables"]);
+fn a_mounted_file_is_read_as_the_image_reads_it() {
+    for (image, mount, command, partitions) in [
+        ("bitnami/kafka", "./server.properties:/bitnami/kafka/config/server.properties", "", 4),
+        ("apache/kafka", "./:/mnt/shared/config", "", 2),
+        ("apache/kafka", "./server.properties:/own.properties", "kafka-server-start.sh /own.properties", 4),
+    ] {
+        let command = if command.is_empty() { String::new() } else { format!("\n    command: {command}") };
+        let compose = format!(
+            "services:\n  kafka:\n    image: {image}:3.9.0\n    environment: [KAFKA_NUM_PARTITIONS=2]\n    \
+             volumes: ['{mount}']{command}"
+        );
+        let file = "num.partitions=4\nlog.retention.hours=48\nssl.key.password=hunter2";
+        let (folder, ran) = new(&[("s1", &compose), ("server.properties", file)], "");
+        ran.says(0, &[]);
+        let settings = &cluster(&folder)["settings"];
+        assert_eq!(
+            [&settings["num.partitions"], &settings["log.retention.hours"]],
+            [partitions, 48],
+            "{mount}"
+        );
+        assert!(!format!("{settings}{}", ran.errors).contains("hunter2"));
+    }
 }
 
 #[test]
-fn the_overrides_of_a_command_are_read_and_a_mounted_file_is_refused() {
+fn the_overrides_of_a_command_are_read_and_an_unknown_mounted_file_is_refused() {
     let compose = "services:\n  kafka:\n    image: quay.io/strimzi/kafka:0.45.0-kafka-3.9.0\n    \
         environment: { KAFKA_NUM_PARTITIONS: 2, HOURS: 48 }\n    command: [sh, -c, 'bin/kafka-server-start.sh \
         config/server.properties --override num.partitions=4 --override log.retention.hours=$${HOURS}']";

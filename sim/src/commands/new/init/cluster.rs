@@ -22,12 +22,13 @@ use std::net::IpAddr;
 const BROKERS: usize = 3;
 
 const PARTITIONS_SETTING: &str = "num.partitions";
+const SELECTOR: &str = "replica.selector.class";
 
 /// Parts of the names of the settings that describe one node: its addresses, its place and its disks.
 const OF_NODE: [&str; 9] = [
     "listener",
     "advertised.",
-    "zookeeper.",
+    "zookeeper.connect",
     "broker.rack",
     "log.dir",
     "inter.broker.listener",
@@ -47,10 +48,14 @@ pub(super) struct Cluster {
     pub names: Vec<String>,
     pub published: Vec<String>,
     pub settings: Settings,
-    /// The number of partitions of each topic that Compose creates.
-    pub topics: BTreeMap<String, u64>,
+    /// The number of partitions of each topic that Compose creates, and the settings that a system file cannot give it.
+    pub topics: BTreeMap<String, (u64, Vec<String>)>,
     /// The topics that a feed or an expectation may need.
     pub known_topics: BTreeSet<String>,
+}
+
+fn newest() -> Era {
+    Era::of(eras::can_run().next_back().expect("there are releases"))
 }
 
 fn has_any(setting: &Property, parts: &[&str]) -> bool {
@@ -68,7 +73,7 @@ fn is_broker(member: &Member) -> bool {
 }
 
 /// Returns the settings of the first of `count` brokers that Trial's cluster can have.
-fn import(member: &mut Member, count: usize, era: Option<Era>) -> Result<Settings, Problem> {
+fn import(member: &mut Member, count: usize, era: Option<Era>) -> Settings {
     let mut settings = settings_of(member).to_vec();
     let uses_kraft = !settings.iter().any(|own| own.name == "zookeeper.connect");
     let has_protocol = |own: &Property| {
@@ -86,12 +91,21 @@ fn import(member: &mut Member, count: usize, era: Option<Era>) -> Result<Setting
     let is_too_high = |own: &&Property| {
         has_any(own, &OF_REPLICATION) && own.value.parse().is_ok_and(|value: usize| value > BROKERS)
     };
-    if let Some(factor) = settings.iter().find(is_too_high) {
+    for factor in settings.iter().filter(is_too_high) {
         let what = format!(
             "`{}` needs more than the {BROKERS} brokers of a system's cluster",
             factor.written_name()
         );
-        return Err(factor.place.problem(what).help(format!("write at most {BROKERS}")));
+        member.notes.refuse(factor.place.problem(what).help(format!("write at most {BROKERS}")));
+    }
+    if let Some(selector) = settings.iter().find(|own| own.name == SELECTOR && !own.value.is_empty()) {
+        let what = format!("`{}` needs racks, which a system's cluster lacks", selector.written_name());
+        member.notes.refuse(
+            selector
+                .place
+                .problem(what)
+                .help("remove the setting, and give it with the racks in a scenario file"),
+        );
     }
     let of_replication =
         Vec::from_iter(settings.extract_if(.., |own| has_any(own, &OF_REPLICATION) && count < BROKERS));
@@ -101,7 +115,6 @@ fn import(member: &mut Member, count: usize, era: Option<Era>) -> Result<Setting
             "these settings are not carried over, because Trial's cluster has {BROKERS} brokers: {written}"
         ));
     }
-    let newest = || Era::of(eras::can_run().next_back().expect("there are releases"));
     let mut importer = Importer {
         is_release_assumed: era.is_none(),
         eras: vec![era.unwrap_or_else(newest)],
@@ -184,9 +197,8 @@ impl Cluster {
         }
     }
 
-    fn add_settings(&mut self, members: &mut [Member]) -> Result<(), Problem> {
+    fn add_settings(&mut self, members: &mut [Member], count: usize) -> Result<(), Problem> {
         let brokers = Vec::from_iter(members.iter().filter(|member| is_broker(member)));
-        let count = brokers.iter().map(|member| usize::from(member.container.replicas)).sum();
         check_equal(&brokers)?;
         let Some(first) = members.iter_mut().find(|member| is_broker(member)) else { return Ok(()) };
         self.era = Service::release_of(first.base_image());
@@ -202,7 +214,7 @@ impl Cluster {
             );
         }
         let era = self.era.as_deref().and_then(|release| eras::read(release).ok());
-        self.settings = import(first, count, era)?;
+        self.settings = import(first, count, era);
         // Kafka's default is 1, and Trial's for the topics that it creates is 3.
         self.settings.entry(PARTITIONS_SETTING.to_owned()).or_insert_with(|| "1".to_owned());
         Ok(())
@@ -212,10 +224,16 @@ impl Cluster {
 pub(super) fn of(members: &mut [Member], budget: &Budget) -> Result<Cluster, Problem> {
     let mut cluster = Cluster::default();
     cluster.add_addresses(members);
-    cluster.add_settings(members)?;
+    let brokers = members.iter().filter(|member| is_broker(member));
+    let count: usize = brokers.map(|member| usize::from(member.container.replicas)).sum();
+    cluster.add_settings(members, count)?;
+    let era = cluster.era.as_deref().and_then(|release| eras::read(release).ok()).unwrap_or_else(newest);
     let usual = cluster.settings.get(PARTITIONS_SETTING).and_then(|count| count.parse().ok()).unwrap_or(1);
-    for (topic, partitions) in topics::created(members, budget) {
-        cluster.topics.insert(topic, partitions.unwrap_or(usual));
+    for (name, mut topic) in topics::created(members, &era, budget) {
+        // In a smaller cluster, a low factor is no choice, and says nothing about production.
+        let factor = topic.replicas.filter(|replicas| count >= BROKERS && *replicas != BROKERS);
+        topic.settings.extend(factor.map(|factor| format!("replication-factor={factor}")));
+        cluster.topics.insert(name, (topic.partitions.unwrap_or(usual), topic.settings));
     }
     cluster.known_topics = topics::named(members).into_iter().chain(cluster.topics.keys().cloned()).collect();
     Ok(cluster)

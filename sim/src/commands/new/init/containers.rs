@@ -340,17 +340,12 @@ impl Reader<'_> {
         self.read_files("configs", "/");
         self.read_relations()?;
         let mut container = self.container;
-        container.broker = service.settings_of_server(
-            container.image.as_deref(),
-            container.variables(),
-            &mut Notes::default(),
-        );
+        container.broker =
+            service.settings_of_server(container.image.as_deref(), container.variables(), self.budget)?;
         if container.broker.is_some() {
             // Trial's own cluster replaces the container, so only what changes its settings matters.
             container.notes = Notes::default();
-            if let Err(problem) = service.note_unread(&mut container.notes) {
-                container.notes.add(problem.what);
-            }
+            service.note_command(&mut container.notes);
         }
         Ok(container)
     }

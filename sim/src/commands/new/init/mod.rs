@@ -94,5 +94,6 @@ pub fn draft(request: &Request<'_>) -> Result<Draft, Problem> {
     for member in members {
         notes.append(member.notes);
     }
+    notes.unless_refused(Ok(()))?;
     Ok(Draft { text, summary, notes: notes.into_sentences(), for_images })
 }

@@ -49,7 +49,16 @@ impl Plan<'_> {
             (!topics.is_empty())
                 .then(|| "topics:  # with their partitions, as Compose creates them".to_owned()),
         );
-        lines.extend(topics.iter().map(|(name, partitions)| format!("  {}: {partitions}", scalar(name))));
+        for (name, (partitions, settings)) in topics {
+            let value = match settings.is_empty() {
+                true => partitions.to_string(),
+                false => scalar(&gap(&format!(
+                    "{partitions}, once a scenario file gives this topic {}",
+                    settings.join(" and ")
+                ))),
+            };
+            lines.push(format!("  {}: {value}", scalar(name)));
+        }
         lines
     }
 

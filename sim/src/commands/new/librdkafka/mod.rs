@@ -18,6 +18,9 @@ const METADATA_AGE: &str = "metadata.max.age.ms";
 const LINGER: &str = "linger.ms";
 const BATCH_SIZE: &str = "batch.size";
 
+/// A producer's file that states this default must give the same client as one that is silent.
+const USUAL_SOCKET_TIMEOUT: (&str, &str) = ("socket.timeout.ms", "60000");
+
 /// Returns whether librdkafka's client of this kind has a setting.
 pub(super) fn reads(kind: ConfigKind, name: &str) -> bool {
     table::find(kind, name).is_some()
@@ -54,21 +57,26 @@ pub(super) struct Translation {
 }
 
 impl Translation {
-    /// # Errors
-    /// For a value that cannot be translated, and for a setting without a counterpart that changes the outcome.
-    pub fn of(properties: &[Property], kind: ConfigKind, notes: &mut Notes) -> Result<Translation, Problem> {
+    /// Refuses a value that cannot be translated, and a setting without a counterpart that changes the outcome.
+    pub fn of(properties: &[Property], kind: ConfigKind, notes: &mut Notes) -> Translation {
         let mut translation = Translation { kind, given: SortedMap::new(), defaults: Settings::new() };
         // Of a setting and its alias, the later one counts.
         let mut rows = SortedMap::new();
         for property in properties {
+            let setting = (property.name.as_str(), property.value.as_str());
             match table::find(kind, &property.name) {
+                Some(_) if kind == ConfigKind::Producer && setting == USUAL_SOCKET_TIMEOUT => {
+                    notes.harmless(property)
+                }
                 Some(row) => _ = rows.insert(row.name(), property),
-                None => note_unread(property, kind, notes)?,
+                None => note_unread(property, kind, notes),
             }
         }
         for row in table::of_client(kind) {
             match rows.get(row.name()) {
-                Some(property) => translation.add(row, property, notes)?,
+                Some(property) => {
+                    translation.add(row, property, notes).unwrap_or_else(|problem| notes.refuse(problem))
+                }
                 None => translation.add_default(row),
             }
         }
@@ -76,10 +84,10 @@ impl Translation {
         translation
             .limit(METADATA_AGE, translation.defaults.get(METADATA_AGE).and_then(|own| own.parse().ok()));
         match kind {
-            ConfigKind::Producer => translation.adjust_producer()?,
+            ConfigKind::Producer => translation.adjust_producer(notes),
             _ => translation.adjust_consumer(),
         }
-        Ok(translation)
+        translation
     }
 
     fn add(&mut self, row: &Row, property: &Property, notes: &mut Notes) -> Result<(), Problem> {
@@ -148,21 +156,20 @@ impl Translation {
         *value.expect("the setting has a value") = most.to_string();
     }
 
-    fn adjust_producer(&mut self) -> Result<(), Problem> {
+    fn adjust_producer(&mut self, notes: &mut Notes) {
         if self.value("enable.idempotence") == Some("true") {
             self.defaults.remove("max.in.flight.requests.per.connection");
         }
         self.limit(BATCH_SIZE, self.number("max.request.size"));
         self.limit(BATCH_SIZE, self.number("buffer.memory"));
-        let Some(delivery) = self.number("delivery.timeout.ms") else { return Ok(()) };
+        let Some(delivery) = self.number("delivery.timeout.ms") else { return };
         if let Some(linger) = self.given.get(LINGER).filter(|_| self.number(LINGER) >= Some(delivery)) {
             let what = format!("librdkafka rejects the value of `{}`", linger.written_name());
-            return Err(linger.place.problem(what).help("expected less than `message.timeout.ms`"));
+            notes.refuse(linger.place.problem(what).help("expected less than `message.timeout.ms`"));
         }
         self.limit(LINGER, Some(delivery - 1));
         // A request of librdkafka waits no longer than its records may, and Java's client requires the same.
         self.limit(REQUEST_TIMEOUT, self.number(LINGER).map(|linger| delivery - linger));
-        Ok(())
     }
 
     fn adjust_consumer(&mut self) {
@@ -207,18 +214,17 @@ impl Translation {
 }
 
 /// Adds the note about a setting that librdkafka's client of this kind does not read.
-fn note_unread(property: &Property, kind: ConfigKind, notes: &mut Notes) -> Result<(), Problem> {
+fn note_unread(property: &Property, kind: ConfigKind, notes: &mut Notes) {
     let Property { name, value, place, .. } = property;
     if has(name) {
         notes.harmless(property);
     } else if has_an_effect(kind, name) {
         let problem =
             place.problem(format!("librdkafka has no setting `{name}`, which is one of Java's client"));
-        return Err(problem.help(format!("remove the line, or give --{}-library java", kind.name())));
+        notes.refuse(problem.help(format!("remove the line, or give --{}-library java", kind.name())));
     } else if value.is_empty() || !property.has_plain_name() {
         notes.skip(place);
     } else {
         notes.list(place, "not settings of librdkafka, and not copied", name);
     }
-    Ok(())
 }

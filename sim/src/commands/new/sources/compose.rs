@@ -2,6 +2,7 @@
 
 use super::found::{Node, Origin, check_count, is_only_of_brokers};
 use super::images::{self, Image};
+use super::mounted::{self, Mounted};
 use super::variables::SUBSTITUTED;
 use crate::commands::new::compose::{Loader, Project, Secrets, Service, override_of};
 use crate::commands::new::notes::Notes;
@@ -43,33 +44,37 @@ fn has_environment(value: &Yaml) -> bool {
 
 impl Service<'_> {
     /// Returns the settings of a service with these variables, if it runs a Kafka server.
+    ///
+    /// # Errors
+    /// If it does, and a mounted file with its settings is not read.
     pub fn settings_of_server(
         self,
         image: Option<&str>,
         variables: Vec<Property>,
-        notes: &mut Notes,
-    ) -> Option<Vec<Property>> {
+        budget: &Budget,
+    ) -> Result<Option<Vec<Property>>, Problem> {
         let image = image.map(Image::parse);
-        let mut own_notes = Notes::default();
-        let mut settings = self.settings(variables, image, &mut own_notes);
+        let mut notes = Notes::default();
+        let mut settings = self.settings(variables, image, budget, &mut notes);
         if self.evidence(image, &settings) < Evidence::ServerOfProfile {
-            return None;
+            return Ok(None);
         }
         if let Some(image) = image {
-            images::add_single_node(&mut settings, image, &self.yaml.place, &mut Notes::default());
+            images::add_single_node(&mut settings, image, &self.yaml.place, &mut notes);
         }
-        notes.append(own_notes);
-        Some(settings)
+        notes.unless_refused(Ok(Some(settings)))
     }
 
-    /// Returns the settings that the service's image makes of its variables, and those of `--override` in its command.
+    /// Returns the settings of a mounted file, those that the service's image makes of its variables, and those of
+    /// `--override` in its command.
     fn settings(
         &self,
         variables: Vec<Property>,
         image: Option<Image<'_>>,
+        budget: &Budget,
         notes: &mut Notes,
     ) -> Vec<Property> {
-        let mut overrides = Vec::new();
+        let (mut overrides, mut command) = (Vec::new(), Vec::new());
         for part in ["entrypoint", "command"].iter().filter_map(|key| self.yaml.get(key)) {
             let texts = Vec::from_iter(part.items().iter().filter_map(Yaml::text));
             let text = self.variables.resolved(&texts.join(" ")).replace(['"', '\''], "");
@@ -81,8 +86,30 @@ impl Service<'_> {
                 let variable = variables.iter().find(|it| Some(it.name.as_str()) == named);
                 overrides.push(Property::new(name, variable.map_or(value, |it| &it.value), &part.place));
             }
+            command.extend(words);
         }
-        last_of_each_name([images::settings(variables, image, notes), overrides].concat())
+        let file = mounted::read(*self, &command, budget).unwrap_or_else(|problem| {
+            notes.refuse(problem);
+            None
+        });
+        let mut all = Vec::new();
+        match file {
+            Some(Mounted { settings, has_variables: false }) => {
+                for variable in variables.iter().filter(|it| it.name.starts_with("KAFKA_")) {
+                    notes.list(
+                        &variable.place,
+                        "ignored, because the server reads a mounted file",
+                        &variable.name,
+                    );
+                }
+                all.extend(settings);
+            }
+            file => {
+                all.extend(file.into_iter().flat_map(|file| file.settings));
+                all.extend(images::settings(variables, image, notes));
+            }
+        }
+        last_of_each_name([all, overrides].concat())
     }
 
     /// Returns whether an image has Kafka's server and tools.
@@ -169,37 +196,14 @@ impl Service<'_> {
         }
     }
 
-    /// Names the parts of a server's service that may change its settings, but that are not read.
-    ///
-    /// # Errors
-    /// If a mounted file has settings of the server.
-    pub fn note_unread(&self, notes: &mut Notes) -> Result<(), Problem> {
+    /// Adds a note if a server's service has a command, which may change its settings in any way.
+    pub fn note_command(&self, notes: &mut Notes) {
         if let Some(command) = self.at(&["command"]).or(self.at(&["entrypoint"])) {
-            notes.at(&command.place, "of this command, only the settings of `--override` are read");
+            notes.at(
+                &command.place,
+                "of this command, only a mounted file and the settings of `--override` are read",
+            );
         }
-        let target = |volume: &Yaml| volume.get("target").unwrap_or(volume).as_setting();
-        for volume in self.items("volumes") {
-            if target(volume).contains("/bitnami/kafka/config/server.properties") {
-                let problem =
-                    volume.place.problem("Bitnami's image ignores the variables if this file is mounted");
-                return Err(problem
-                    .help("give the mounted file with --server-properties, instead of the Compose file"));
-            }
-            if ["server.properties", "/mnt/shared/config"].iter().any(|name| target(volume).contains(name)) {
-                let problem = volume.place.problem("the settings in this volume are not read");
-                return Err(problem.help(
-                    "give the mounted file with --server-properties instead of the Compose file, and add the settings \
-                     of the service's variables to it",
-                ));
-            }
-            if target(volume).contains("/bitnami/kafka/config") {
-                notes.at(
-                    &volume.place,
-                    "the settings in this volume are not read; give them with --server-properties",
-                );
-            }
-        }
-        Ok(())
     }
 
     /// Adds the risk that the logs of the service, which is `node`, are only in memory.
@@ -265,7 +269,7 @@ pub(super) fn nodes(document: Yaml, budget: &Budget, notes: &mut Notes) -> Resul
             Property::new("image", &service.variables.resolved(&image.as_setting()), &image.place)
         });
         let image = named.as_ref().map(|image| Image::parse(&image.value));
-        let mut settings = service.settings(variables, image, &mut own_notes);
+        let mut settings = service.settings(variables, image, budget, &mut own_notes);
         let evidence = service.evidence(image, &settings);
         if let Some(image) = image {
             images::add_single_node(&mut settings, image, &own.place, &mut own_notes);
@@ -285,7 +289,7 @@ pub(super) fn nodes(document: Yaml, budget: &Budget, notes: &mut Notes) -> Resul
         let count = if evidence == surest { service.replicas(&project, notes)? } else { 0 };
         if count > 0 {
             notes.append(own_notes);
-            service.note_unread(notes)?;
+            service.note_command(notes);
             service.note_tmpfs(&node, notes);
             check_count(nodes.len() + count, &node.place)?;
             nodes.extend(std::iter::repeat_n(node, count));

@@ -4,6 +4,7 @@ mod compose;
 mod describe;
 pub mod found;
 mod images;
+mod mounted;
 pub mod spring;
 mod spring_clients;
 mod spring_profiles;

@@ -4,7 +4,7 @@ use super::spring::{Configuration, relaxed};
 use crate::commands::new::notes::{Notes, joined};
 use crate::commands::new::options::Options;
 use crate::formats::properties::{Property, last_of_each_name};
-use kafka::config::ConfigKind;
+use kafka::config::{ConfigKind, has_an_effect};
 use simulator::language::syntax::problem::Problem;
 
 /// The units of a value, each with its factor.
@@ -64,6 +64,14 @@ fn check_listener(key: &str, property: &Property, options: &Options) -> Result<(
         .help(*instead))
 }
 
+/// Returns whether a key of Spring Cloud Stream gives this kind of client a setting that can change the outcome.
+fn matters_to_binder(key: &str, kind: ConfigKind) -> bool {
+    let Some(key) = key.strip_prefix("spring.cloud.stream.kafka.") else { return false };
+    let is_setting = |(dot, _): (usize, &str)| has_an_effect(kind, &key[dot + 1..]);
+    key.match_indices('.').any(is_setting)
+        || kind == ConfigKind::Producer && relaxed(key) == relaxed("binder.required-acks")
+}
+
 fn in_base_unit(property: &Property, units: Units) -> Result<String, Problem> {
     let text = property.value.to_ascii_lowercase();
     if units.is_empty() || text.contains('$') {
@@ -86,7 +94,7 @@ fn in_base_unit(property: &Property, units: Units) -> Result<String, Problem> {
 }
 
 /// # Errors
-/// If a size or a duration is not understood, or if the listener containers act otherwise than a scenario's consumers.
+/// If a size or a duration is not understood.
 pub(super) fn settings(
     configuration: &Configuration,
     kind: ConfigKind,
@@ -122,8 +130,21 @@ pub(super) fn settings(
         } else if let Some(key) = property.name.strip_prefix("spring.kafka.listener.")
             && kind == ConfigKind::Consumer
         {
-            check_listener(key, &property, options)?;
-            notes.harmless(&property);
+            match check_listener(key, &property, options) {
+                Ok(()) => notes.harmless(&property),
+                Err(problem) => notes.refuse(problem),
+            }
+        } else if matters_to_binder(&property.name, kind) {
+            let what = format!(
+                "`{}` is for a binder of Spring Cloud Stream, whose clients Trial does not read",
+                property.name
+            );
+            notes.refuse(
+                property
+                    .place
+                    .problem(what)
+                    .help("give the settings that the client logs at its start, as NAME=VALUE"),
+            );
         }
     }
     ranked.sort_by_key(|(rank, _)| *rank);
