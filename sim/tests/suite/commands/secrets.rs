@@ -74,6 +74,20 @@ fn a_saved_file_has_no_secret_and_replays() {
 }
 
 #[test]
+fn a_corpus_and_a_session_have_no_secret() {
+    let folder = Folder::with(&[("s.json", SCENARIO)]);
+    let mut cases = vec![("explore --cluster s.json --guided --corpus c --trials 1", "", "c/part-1.corpus")];
+    if cfg!(target_os = "linux") {
+        cases.push(("test s.json --seeds 0..1 --save-passing", "-- true", "found/true-0.session"));
+    }
+    for (command, program, file) in cases {
+        run(&folder, &format!("{command} --set ssl.key.password=hunter-k {program}"), 0);
+        let saved = folder.read_lossy(file);
+        assert!(saved.contains("[hidden]") && !saved.contains(PLANTED), "{file}");
+    }
+}
+
+#[test]
 fn an_error_shows_the_lines_around_a_mistake_without_their_secrets() {
     for (right, wrong) in [
         (r#""acks": "all""#, r#""acks": "some""#),

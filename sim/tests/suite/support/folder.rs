@@ -25,6 +25,12 @@ impl Folder {
         std::fs::read_to_string(self.0.path().join(name)).ok()
     }
 
+    /// Returns the text in a binary file, which must exist.
+    pub fn read_lossy(&self, name: &str) -> String {
+        String::from_utf8_lossy(&std::fs::read(self.0.path().join(name)).expect("the file exists"))
+            .into_owned()
+    }
+
     /// Runs `trial` with arguments that are separated by spaces.
     pub fn trial(&self, arguments: &str) -> Ran {
         let mut command = Command::new(env!("CARGO_BIN_EXE_trial"));
