@@ -20,11 +20,6 @@ impl ExponentialBackoff {
         ExponentialBackoff { first: first.min(longest), longest }
     }
 
-    /// Whether the back-off after `failures` earlier failures is still below the maximum, ignoring jitter.
-    pub(super) fn is_growing(&self, failures: u32) -> bool {
-        Micros(self.first.0.saturating_mul(1 << failures.min(40))) < self.longest
-    }
-
     /// Returns the back-off for a failure that follows `failures` earlier failures.
     pub fn wait(&self, failures: u32, entropy: &mut dyn Entropy) -> Micros {
         if self.first == self.longest || self.first == Micros::ZERO {
@@ -35,6 +30,22 @@ impl ExponentialBackoff {
         let fifth = doubled.0 / 5;
         let jitter = entropy.draw(Purpose::BackOff) % (2 * fifth + 1);
         Micros(doubled.0 - fifth + jitter).min(self.longest)
+    }
+
+    /// Returns the wait of a thread that draws the back-off again whenever it wakes up, and sleeps on if the new one is
+    /// longer (`timeToAllowUpdate`).
+    ///
+    /// Such a wait mostly reaches the maximum. So it seldom ends before a reconnect back-off with the same maximum, and
+    /// a client that has lost all brokers rebootstraps only after a random number of rounds.
+    pub(super) fn redrawn_wait(&self, failures: u32, entropy: &mut dyn Entropy) -> Micros {
+        let mut waited = self.wait(failures, entropy);
+        loop {
+            let redrawn = self.wait(failures, entropy);
+            if redrawn <= waited {
+                return waited;
+            }
+            waited = redrawn;
+        }
     }
 }
 
@@ -48,6 +59,22 @@ mod tests {
         fn draw(&mut self, _: Purpose) -> u64 {
             self.0
         }
+    }
+
+    struct Listed(std::vec::IntoIter<u64>);
+
+    impl Entropy for Listed {
+        fn draw(&mut self, _: Purpose) -> u64 {
+            self.0.next().unwrap()
+        }
+    }
+
+    #[test]
+    fn a_redrawn_wait_ends_at_the_first_draw_that_is_not_longer() {
+        let backoff = ExponentialBackoff::new(Micros(100_000), Micros(1_000_000));
+        let wait = |draws: Vec<u64>| backoff.redrawn_wait(0, &mut Listed(draws.into_iter()));
+        assert_eq!(wait(vec![5_000, 1_000]), Micros(85_000));
+        assert_eq!(wait(vec![5_000, 9_000, 30_000, 2_000]), Micros(110_000));
     }
 
     #[test]

@@ -388,11 +388,6 @@ impl Metadata {
         self.racks.get(&partition).cloned().unwrap_or_else(|| vec![None])
     }
 
-    /// Whether one more failed metadata update would give a back-off that is still below `retry.backoff.max.ms`.
-    pub(super) fn back_off_is_growing(&self) -> bool {
-        self.back_off.is_growing(self.failures)
-    }
-
     /// Whether the last metadata update has failed.
     pub fn has_failed(&self) -> bool {
         self.failures > 0
@@ -478,7 +473,7 @@ impl Metadata {
 
     /// Records a failed metadata update and starts the back-off (`failedUpdate`).
     pub fn failed(&mut self, env: &mut Env<'_>) {
-        self.not_before = env.now + self.back_off.wait(self.failures, env.entropy);
+        self.not_before = env.now + self.back_off.redrawn_wait(self.failures, env.entropy);
         self.failures += 1;
         self.new_topics = false;
         self.requested = true;

@@ -8,6 +8,7 @@
 //! 3. When one request fails with "disconnected", all other requests on that connection fail at once. Late responses to
 //!    failed requests are dropped.
 //! 4. Whenever a connection fails or cannot be opened, the client requests a metadata update: the broker may be down.
+//!    From 2.4.1 on, an update that was already due counts as failed, and backs off.
 //! 5. Metadata is requested from the least loaded broker (`metadata_updater`). While an update is due and has not been
 //!    sent, nothing else is sent.
 //! 6. A client that cannot get metadata from any known broker rebootstraps, by default from 4.0 on (`bootstrap`).
@@ -15,12 +16,7 @@
 //! 8. A client that is above a quota sends nothing during the throttle time (`throttle`).
 //! 9. A client that has a user logs in on each connection before it uses it (`login`).
 //!
-//! Left out:
-//! - From 2.4.1 on, Kafka starts the metadata back-off after a failed connection. This client starts the metadata
-//!   back-off only if the connection carried the Metadata request or was waiting for ApiVersions, and in one more case.
-//!   If rebootstrapping is enabled and the client's last connection fails, the client starts the metadata back-off
-//!   unless that back-off has reached its maximum.
-//! - Up to 2.2, Kafka chooses between a new connection and an idle one. This client always uses the idle one.
+//! Left out: up to 2.2, Kafka chooses between a new connection and an idle one. This client always uses the idle one.
 
 mod bootstrap;
 mod idle;
@@ -550,8 +546,6 @@ impl NetworkClient {
         } else if loss != Loss::OnPurpose {
             env.note(|| Note::Client(ClientNote::ConnectionLost { node, timed_out }));
         }
-        let held_up_metadata =
-            connection.checks_versions() && self.metadata_call.is_none() && self.metadata.due_at() <= env.now;
         if connection.checks_versions() {
             // The caller knows nothing of the request for the login.
             connection.in_flight.clear();
@@ -572,23 +566,12 @@ impl NetworkClient {
         if metadata_lost {
             self.metadata_call = None;
         }
-        self.metadata.request_update();
-        // Decide whether to delay the metadata update after the client's last connection has failed. A client
-        // rebootstraps if an update is due while every known broker is in its reconnect back-off.
-        // - If the metadata back-off is below its maximum, delay the update by that back-off. It begins at twice the
-        //   reconnect back-off, so the client can reconnect first and does not rebootstrap.
-        // - At the maximum, do not delay the update, so the simulated client always rebootstraps. In Kafka's client,
-        //   the outcome depends on random jitter.
-        let delays_rebootstrap = self.settings.rebootstraps
-            && channel == Channel::Data
-            && self.metadata.back_off_is_growing()
-            && !self.waits_for_connection()
-            && self.metadata.due_at() <= env.now;
-        if (metadata_lost || held_up_metadata || delays_rebootstrap)
-            && self.era.rules.lost_metadata.backs_off()
-        {
+        // A disconnect while an update is due counts as a failed update (`handleServerDisconnect`).
+        let is_due = self.metadata_call.is_none() && self.metadata.due_at() <= env.now;
+        if (metadata_lost || is_due) && self.era.rules.lost_metadata.backs_off() {
             self.metadata.failed(env);
         }
+        self.metadata.request_update();
         if loss != Loss::ByPeer {
             self.back_off(index, env);
         }
