@@ -17,7 +17,7 @@ use simulator::language::check::validate::ValidScenario;
 use simulator::language::check::{eras, given};
 use simulator::language::syntax::problem::Problem;
 use simulator::runner::validation::validate_with;
-use simulator::runner::{first_era, run_measured, seed_of};
+use simulator::runner::{Aborted, RunResult, first_era, run_measured, seed_of};
 use std::ops::{Range, RangeInclusive};
 use std::path::PathBuf;
 
@@ -36,7 +36,7 @@ were lost, failed, or got no response. The verdict column names the violated pro
 are explained below the table.
 With --seeds, the table shows the median, maximum and minimum over all seeds. The number in brackets is the seed \
 that gave the worst result.
-Exit codes: 0 the table is complete (even if it shows violations), 2 bad input.")]
+Exit codes: 0 the table is complete (even if it shows violations), 2 bad input, or every run was aborted.")]
 pub struct SweepArguments {
     /// A scenario file, or the name of a built-in scenario.
     #[arg(value_name = "FILE")]
@@ -112,17 +112,23 @@ pub fn sweep(arguments: &SweepArguments, out: &mut Out) -> Result<CommandOutcome
         heading(first, &identity(first, first_era(first), seed), out);
     }
     let mut rows = Vec::new();
+    let mut aborts = Aborts::default();
     Variants::new(&Vec::from_iter(all.iter().zip(&points)), arguments.workers.jobs).each(
         |&(ready, point)| {
             let run = run_measured(ready, first_era(ready), seed, false);
-            Row::new(point.clone(), run, |result| match arguments.format {
+            let abort = abort_of(&run);
+            let row = Row::new(point.clone(), run, |result| match arguments.format {
                 Format::Json => run_report::json(ready, result, None),
                 _ => serde_json::Value::Null,
-            })
+            });
+            (row, abort)
         },
-        |_, row| match arguments.format {
-            Format::Json => out.line(&row.json().to_string()),
-            _ => rows.push(row),
+        |_, (row, abort)| {
+            aborts.add(abort);
+            match arguments.format {
+                Format::Json => out.line(&row.json().to_string()),
+                _ => rows.push(row),
+            }
         },
     );
     let note = format!("Each row is one run, with seed {seed}.");
@@ -139,7 +145,33 @@ pub fn sweep(arguments: &SweepArguments, out: &mut Out) -> Result<CommandOutcome
         }
         Format::Json | Format::Csv => {}
     }
-    Ok(CommandOutcome::AsExpected)
+    aborts.outcome()
+}
+
+/// The aborted runs of a sweep. A table in which all runs were aborted compares nothing.
+#[derive(Default)]
+struct Aborts {
+    first: Option<Problem>,
+    has_complete_run: bool,
+}
+
+impl Aborts {
+    /// Counts a run, with the error that has aborted it, if any.
+    fn add(&mut self, abort: Option<Problem>) {
+        self.has_complete_run |= abort.is_none();
+        self.first = self.first.take().or(abort);
+    }
+
+    fn outcome(self) -> Result<CommandOutcome, Problem> {
+        match self.first {
+            Some(problem) if !self.has_complete_run => Err(problem),
+            _ => Ok(CommandOutcome::AsExpected),
+        }
+    }
+}
+
+fn abort_of(run: &Result<RunResult, Box<Aborted>>) -> Option<Problem> {
+    run.as_ref().err().map(|aborted| aborted.problem.clone())
 }
 
 /// Prints the heading of the `trial sweep` output: any remarks about the scenario file, the line `identity` (which
@@ -189,10 +221,15 @@ fn from_seeds(
     }
     let mut samples = Vec::new();
     let mut spreads = Vec::new();
+    let mut aborts = Aborts::default();
     let value_and_seed = |index| (index / many, seeds.start() + (index % many) as u64);
     Variants::numbered(runs, arguments.workers.jobs, value_and_seed).each(
-        |(value, seed)| Sample::new(seed, run_measured(&all[value], first_era(&all[value]), seed, false)),
-        |(value, _), sample| {
+        |(value, seed)| {
+            let run = run_measured(&all[value], first_era(&all[value]), seed, false);
+            (abort_of(&run), Sample::new(seed, run))
+        },
+        |(value, _), (abort, sample)| {
+            aborts.add(abort);
             samples.push(sample);
             if samples.len() == many {
                 let spread = Spread::new(points[value].clone(), std::mem::take(&mut samples));
@@ -230,7 +267,7 @@ fn from_seeds(
             out.line(&format!("\n{note}"));
         }
     }
-    Ok(CommandOutcome::AsExpected)
+    aborts.outcome()
 }
 
 /// Returns the path to which `trial sweep` writes its HTML page, or `None` if the output goes to standard output.

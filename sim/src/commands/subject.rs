@@ -90,6 +90,17 @@ impl Subject {
         Some(format!("{} cannot be executed, because {}", self.name_of_unmet(unmet), unmet.what))
     }
 
+    /// Refuses a file whose run is aborted, unless `result`, in which that step is skipped, fails anyway.
+    ///
+    /// # Errors
+    /// The step that cannot be executed.
+    pub fn check_executed(&self, result: &RunResult) -> Result<(), Problem> {
+        match self.impossible_step().filter(|_| Failure::in_verdict(result).is_empty()) {
+            Some(step) => Err(Problem::new(step).help("`trial run` shows the run up to that step")),
+            None => Ok(()),
+        }
+    }
+
     fn converted(&self, convert: impl Fn(&Scenario, &Era, u64) -> Case) -> Case {
         let Case { plan, release, rules, seed } = &self.file;
         Case { rules: rules.clone(), ..convert(plan, &Era::of(*release), *seed) }
@@ -108,7 +119,9 @@ impl Subject {
     /// # Errors
     /// If the run does not have that failure, or has none.
     pub fn chosen(&self, asked: Option<&str>) -> Result<Failure, Problem> {
-        Failure::chosen(&self.failures(&self.case().first(false)?.result), asked)
+        let result = self.case().first(false)?.result;
+        self.check_executed(&result)?;
+        Failure::chosen(&self.failures(&result), asked)
     }
 
     /// Returns whether the unchanged file already has a step without effect.

@@ -204,9 +204,7 @@ pub fn analyse<C: Executor>(
         waits: notable.cloned().collect(),
         longest_write: result.figures.waited(),
     };
-    if let Some(impossible) = subject.impossible_step().filter(|_| Failure::in_verdict(result).is_empty()) {
-        return Err(Problem::new(impossible).help("`trial run` shows the run up to that step"));
-    }
+    subject.check_executed(result)?;
     let kind = WaitKind::ALL.into_iter().find(|kind| Some(kind.name()) == request.name);
     if kind.is_some() || request.name.is_none() && overview.failures.is_empty() {
         let wait = kind.map_or(waits.first().cloned(), |kind| longest_waits::longest(result, kind));
