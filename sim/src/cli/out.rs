@@ -6,6 +6,7 @@ use crate::commands::search::found::is_stream;
 use clap::ValueEnum;
 use simulator::base::layout::{harmless_page, page, wrapped};
 use simulator::language::check::validate::ValidScenario;
+use simulator::language::grammar::parsed::PLAYED_BUT_NOT_JUDGED;
 use simulator::language::syntax::problem::Problem;
 use std::io::{Error, ErrorKind, IsTerminal, Write, stderr, stdout};
 use std::path::Path;
@@ -113,7 +114,7 @@ impl Out {
     /// Returns the error for the first run that was not judged.
     pub fn why_not_judged(&self) -> Option<Problem> {
         let reason = self.not_judged.clone()?;
-        Some(reason.help("this file has an older format, so it was played, but it is not judged"))
+        Some(reason.help(PLAYED_BUT_NOT_JUDGED))
     }
 
     /// Writes a line.

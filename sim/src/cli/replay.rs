@@ -22,7 +22,7 @@ use simulator::base::layout::harmless;
 use simulator::checkers::Violation;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::syntax::problem::Problem;
-use simulator::runner::compare::{NOT_JUDGED, possible_cause};
+use simulator::runner::compare::possible_cause;
 use simulator::runner::{RunResult, first_era, run_watched, seed_of};
 use simulator::simulation::World;
 use simulator::story::Zoom;
@@ -232,11 +232,9 @@ impl Session {
             let Snapshot { ready, result, .. } = &replayed.snapshot;
             disks.iter().try_for_each(|disks| disks.write(ready, &result.era, result.seed, &result.world))?;
             out.not_judged(result.unmodelled.as_ref());
-            let verdict =
-                result.unmodelled.is_none().then(|| SessionVerdict::of(&replayed.snapshot.history()));
-            let has_failed = verdict.as_ref().is_some_and(|verdict| !verdict.is_ok);
+            let verdict = SessionVerdict::of(&replayed.snapshot.history());
             // Another version of Trial may model Kafka differently, and then has other hashes.
-            if has_failed || replayed.difference.is_some() && self.is_of_this_version() {
+            if !verdict.is_ok || replayed.difference.is_some() && self.is_of_this_version() {
                 outcome = CommandOutcome::Differs;
             }
             let (ending, recorded_hash) = match self.file.clusters[index].ending {
@@ -259,10 +257,7 @@ impl Session {
             let story = run_report::story_until(ready, result, arguments.zoom, out.color());
             print_story(&story, arguments, out);
             out.line("");
-            match &verdict {
-                Some(verdict) => verdict.summary.iter().for_each(|line| out.line(line)),
-                None => out.line(&format!("verdict: {NOT_JUDGED}")),
-            }
+            verdict.summary.iter().for_each(|line| out.line(line));
             out.line(&run_report::hash_line(ready, result));
             out.line(&self.difference(&replayed).unwrap_or_else(|| match recorded_hash {
                 Some(_) => "the replay has the recorded hash".to_owned(),

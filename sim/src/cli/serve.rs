@@ -245,6 +245,7 @@ struct Totals {
 impl Totals {
     fn print_verdict(&mut self, history: &ClusterHistory, hash_line: &str, is_reset: bool, out: &mut Out) {
         let verdict = SessionVerdict::of(history);
+        out.not_judged(history.unmodelled.as_ref());
         self.has_failed |= !verdict.is_ok;
         if is_reset {
             if verdict.is_ok {

@@ -44,7 +44,7 @@ impl ClusterOptions<'_> {
                 .map_err(|problem| problem.help("to run a command, put `--` before it"))?,
             None => default_scenario(self.brokers.unwrap_or(3)),
         };
-        parse(with_defaults_of_serve(scenario, asked.as_ref()))
+        Ok(parse(with_defaults_of_serve(scenario, asked.as_ref()))?.for_playing())
     }
 
     /// Returns the session for a scenario, without seed, addresses, date and users, and prints its warnings.

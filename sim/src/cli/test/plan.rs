@@ -183,7 +183,7 @@ fn with_settings(parsed: &Parsed, settings: &[Given]) -> Parsed {
     for (name, value) in missing {
         scenario.cluster.settings.put(name, Setting(value.clone()));
     }
-    Parsed::of(&parsed.source.name, scenario)
+    parsed.changed(&parsed.source.name, scenario)
 }
 
 /// Adds topics with their numbers of partitions to a scenario, unless it declares them.
@@ -194,7 +194,7 @@ fn with_topics(parsed: &Parsed, topics: &[(String, u16)], brokers: usize) -> Par
             scenario.cluster.topics.put(name, topic_of_service(*partitions, brokers));
         }
     }
-    Parsed::of(&parsed.source.name, scenario)
+    parsed.changed(&parsed.source.name, scenario)
 }
 
 /// Returns the longest warm-up of a search with random faults. Steps that the user has written keep their timing, so

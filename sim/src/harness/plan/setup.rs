@@ -97,5 +97,5 @@ pub(crate) fn with_service(parsed: &Parsed, service: Service) -> Parsed {
         }
     }
     let name = format!("{} with the options", parsed.source.name.trim_end_matches(" with the options"));
-    Parsed::of(&name, scenario)
+    parsed.changed(&name, scenario)
 }

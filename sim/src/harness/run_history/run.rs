@@ -24,6 +24,7 @@ use simulator::history::accounts::external::ApplicationReport;
 use simulator::language::check::given::Given;
 use simulator::language::grammar::step::Step;
 use simulator::language::grammar::step::expectation::Dataset;
+use simulator::language::syntax::problem::Problem;
 use std::sync::Arc;
 
 /// A run that has ended by itself.
@@ -88,6 +89,8 @@ pub(crate) struct ClusterHistory {
     pub hash: u64,
     pub ended: Time,
     pub audit: Audit,
+    /// The first line of a stored file that Trial does not model. If there is one, the cluster is not judged.
+    pub unmodelled: Option<Problem>,
     /// The guarantees that Kafka itself has broken.
     pub kafka_failures: Vec<Failure>,
     /// `None` if the scenario has no `service` step.

@@ -189,7 +189,8 @@ impl Schedule {
             trace: None,
             ..scenario
         };
-        Ok(Setup { scenario: Parsed::of("the saved scenario", scenario), set: Vec::new(), ..setup })
+        let scenario = setup.scenario.changed("the saved scenario", scenario);
+        Ok(Setup { scenario, set: Vec::new(), ..setup })
     }
 }
 
@@ -209,7 +210,7 @@ fn remove_faults(parsed: &Parsed, added: Vec<Step>) -> Parsed {
     let service = scenario.steps.iter().position(|step| matches!(step.bare(), Step::Service(_)));
     let next = 1 + service.expect("a plan has a service");
     scenario.steps.splice(next..next, added);
-    Parsed::of("the scenario without faults", scenario)
+    parsed.changed("the scenario without faults", scenario)
 }
 
 /// Appends `faults` to the steps of a scenario, and turns the random faults of its `service` step off.

@@ -15,6 +15,7 @@ use crate::harness::run_history::RunHistory;
 use crate::harness::schedules::{Feed, Schedule};
 use crate::harness::server::Reached;
 use crate::host::Clock;
+use simulator::language::grammar::parsed::PLAYED_BUT_NOT_JUDGED;
 use simulator::language::syntax::problem::Problem;
 use std::sync::Mutex;
 use std::time::Duration;
@@ -85,6 +86,9 @@ impl SeedSearch<'_> {
         let (mut run, mut judged, took) = loop {
             let (ran, took) = jobs::timed(|| self.run_once(status, &schedule, calm, calls, first));
             let Some(run) = ran? else { return Ok(None) };
+            if let Some(reason) = run.history.clusters.iter().find_map(|cluster| cluster.unmodelled.clone()) {
+                return Err(reason.help(PLAYED_BUT_NOT_JUDGED));
+            }
             status.is_repeated = true;
             let judged = Judged::of(&run.history);
             if judged.outcome.is_failure() || feed_of(&run.history) == Feed::AsPlanned {

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use simulator::history::accounts::external::{FailOn, RecordId};
 use simulator::language::check::eras;
 use simulator::language::check::given::Given;
+use simulator::language::grammar::parsed::OnUnmodelled;
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::{SESSION_MAGIC, Source};
 use simulator::simulation::resets::MOST_RESETS;
@@ -112,6 +113,9 @@ struct StoredSetup {
     users: Vec<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     tls: bool,
+    /// Whether the scenario comes from a stored file. Options may have rewritten its text in the current format.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    plays_unmodelled: bool,
 }
 
 impl StoredSetup {
@@ -142,6 +146,7 @@ impl StoredSetup {
             fail_on: fail_on.clone(),
             users: users.iter().map(ToString::to_string).collect(),
             tls: *has_tls,
+            plays_unmodelled: scenario.on_unmodelled == OnUnmodelled::Play,
         }
     }
 
@@ -156,13 +161,15 @@ impl StoredSetup {
         let addresses =
             self.addresses.into_iter().map(|(id, (host, port))| (BrokerId(id), (host.into(), port)));
         let record_id = self.record_id.as_deref().map(RecordId::of_session).transpose();
-        Ok(Setup {
-            scenario: parse_with_default_format(
-                Source::of(&self.name, &self.scenario),
-                older_scenario_format(format),
-            )
+        let source = Source::of(&self.name, &self.scenario);
+        let mut scenario = parse_with_default_format(source, older_scenario_format(format))
             .map_err(|problem| format!("has an invalid scenario: {}", problem.what))?
-            .for_playing(),
+            .for_playing();
+        if self.plays_unmodelled {
+            scenario.on_unmodelled = OnUnmodelled::Play;
+        }
+        Ok(Setup {
+            scenario,
             era: eras::read(&self.release)
                 .map_err(|problem| format!("has an unknown release: {}", problem.what))?,
             set: self.set,

@@ -28,6 +28,7 @@ impl Snapshot {
             hash: *hash,
             ended: *ended,
             audit: audit::of(&self.result),
+            unmodelled: self.result.unmodelled.clone(),
             kafka_failures: Failure::in_verdict(&self.result).into_iter().filter(is_of_kafka).collect(),
             service: self.service.clone(),
             incidents: world.programs.incidents.clone(),

@@ -164,20 +164,30 @@ fn a_stored_file_plays_without_a_verdict() {
 #[test]
 fn a_command_that_only_judges_says_why_it_cannot() {
     for (folder, reason) in stored_files() {
-        for command in ["why s.json", "eras s.json"] {
+        for command in [
+            "why s.json",
+            "eras s.json",
+            "shrink s.json",
+            "sweep s.json --set acks=1,all",
+            "sweep s.json --set acks=1,all --seeds 0..2",
+        ] {
             let ran = folder.trial(command);
             ran.says(2, &[reason, "`trial run`"]);
             assert!(!ran.out.contains("no promise was broken"), "{command}: {}", ran.out);
         }
     }
-    for command in ["sweep s.json --set acks=1,all", "shrink s.json"] {
-        with_tiered_storage(3).trial(command).says(2, &["remote.storage.enable", "not judged"]);
-    }
 }
 
 #[test]
-fn a_sweep_gives_no_verdict_for_a_run_with_a_refused_step() {
-    let ran = during_a_send(3, jump("producer-1", "5m")).trial("sweep s.json --set acks=1,all");
-    assert_eq!(ran.out.matches("run aborted").count(), 2, "{}", ran.out);
-    assert!(!ran.out.contains("no promise was broken"), "{}", ran.out);
+fn a_stored_file_is_served_without_a_verdict() {
+    let cluster = json!({ "brokers": 1, "topics": { "t": { "remote.storage.enable": true } } });
+    let reason = ["remote.storage.enable", "not judged"];
+    let stored = folder(3, "4.4", cluster.clone(), json!([]));
+    let served = stored.trial("serve s.json --record s.session -- true");
+    assert!(served.says(2, &reason).out.contains("bootstrap.servers="));
+    stored.trial("replay s.session").says(2, &reason);
+    stored.trial("test s.json --clock real -- true").says(2, &[reason[0], "was played"]);
+
+    let new = folder(4, "4.4", cluster, json!([])).trial("serve s.json -- true");
+    assert_eq!(new.says(2, &reason[..1]).out, "");
 }

@@ -5,6 +5,10 @@ use crate::language::syntax::problem::Problem;
 use crate::language::syntax::source::{Positions, Source};
 use std::sync::Arc;
 
+/// The help for the reason of [`OnUnmodelled::Play`].
+pub const PLAYED_BUT_NOT_JUDGED: &str =
+    "this file has an older format, so it was played, but it is not judged";
+
 /// A parsed scenario with its source text and the position of each value.
 #[derive(Clone, Debug)]
 pub struct Parsed {
@@ -44,6 +48,12 @@ impl Parsed {
         let source = Source::of(name, &super::write::write(&scenario));
         let positions = Arc::new(Positions::of(&source.text));
         Parsed::new(scenario, source, positions)
+    }
+
+    /// Returns the result of a change to this scenario. It stays a stored file, if this is one.
+    #[must_use]
+    pub fn changed(&self, name: &str, scenario: Scenario) -> Parsed {
+        Parsed { on_unmodelled: self.on_unmodelled, ..Parsed::of(name, scenario) }
     }
 
     /// Returns a scenario that no file has, so that errors have no position.

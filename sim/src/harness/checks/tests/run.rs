@@ -108,6 +108,7 @@ impl Run {
             hash: 0,
             ended: second(600),
             audit: audit(),
+            unmodelled: None,
             kafka_failures: Vec::new(),
             service: None,
             incidents: Vec::new(),

@@ -352,6 +352,7 @@ impl Cluster for RealSession<'_, '_> {
                 records: losses(&self.relay.acknowledged, &self.state, self.relay.record_id.as_ref()),
                 ..Audit::default()
             },
+            unmodelled: None,
             kafka_failures: Vec::new(),
             service: Some(self.service_history()),
             incidents: player.service.programs.incidents.clone(),
