@@ -158,7 +158,7 @@ pub fn command(hash: &mut RunningHash, command: &NodeCommand) {
 }
 
 /// Hashes a new topic: its name, replica placement and settings.
-pub(super) fn new_topic(
+fn new_topic(
     hash: &mut RunningHash,
     name: Topic,
     placement: &Placement,

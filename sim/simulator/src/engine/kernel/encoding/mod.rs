@@ -5,10 +5,7 @@
 //! Lists are prefixed with their length and options with a tag, so that no two messages have the same encoding. Small
 //! fields share a 64-bit word. The numbers of enum variants are assigned here, not by the compiler.
 
-mod admin;
 mod commands;
-mod debug_text;
-mod error_codes;
 mod groups;
 mod quorum;
 mod transactions;
@@ -17,7 +14,6 @@ mod zookeeper;
 pub use commands::command;
 
 use crate::engine::kernel::hash::{RunningHash, two};
-use debug_text::by_debug_text;
 use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicPartition};
 use kafka::log::batch::{RecordBatch, RecordSet};
@@ -216,18 +212,9 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
         Request::BrokerHeartbeat(request) => quorum::heartbeat(hash, request),
         Request::AllocateProducerIds(request) => quorum::producer_ids(hash, request),
         Request::AssignReplicasToDirs(request) => quorum::directories(hash, request),
-        Request::CreateTopics(request) => admin::create_topics(hash, request),
-        Request::DeleteTopics(request) => admin::delete_topics(hash, request),
-        Request::CreatePartitions(request) => admin::create_partitions(hash, request),
-        Request::IncrementalAlterConfigs(request) => admin::alter_configs(hash, request),
-        Request::AlterClientQuotas(request) => admin::alter_quotas(hash, request),
-        Request::ElectLeaders(request) => admin::elect_leaders(hash, request),
 
         Request::AddRaftVoter(request) => quorum::add_voter(hash, request),
         Request::RemoveRaftVoter(request) => quorum::remove_voter(hash, request),
-        Request::UpdateFeatures(request) => admin::update_features(hash, request),
-        Request::AlterPartitionReassignments(request) => admin::reassignments(hash, request),
-        Request::ListPartitionReassignments(_) => api_header(hash, ApiKey::ListPartitionReassignments, 0, 0),
         Request::Vote(request) => quorum::vote(hash, request),
         Request::BeginQuorumEpoch(request) => quorum::begin(hash, request),
         Request::EndQuorumEpoch(request) => quorum::end(hash, request),
@@ -287,14 +274,18 @@ fn fetch_request(hash: &mut RunningHash, fetch: &FetchRequest) {
     fetch.cluster_id.iter().for_each(|id| hash.put_bytes(id.as_bytes()));
 }
 
+/// Hashes a message by its `Debug` text. That text has the API's name and every field, and is the same on every
+/// machine. It is slow, so frequent messages need their own encoding.
+#[cold]
+fn by_debug_text(hash: &mut RunningHash, message: &dyn std::fmt::Debug) {
+    head(hash, 254, 0, 0);
+    hash.put_bytes(format!("{message:?}").as_bytes());
+}
+
 /// Hashes a response.
 pub fn response(hash: &mut RunningHash, response: &Response) {
     if hash.is_mute() {
         return;
-    }
-    if error_codes::has_refinement(response) {
-        let rest = error_codes::hash_refinements(hash, response);
-        return self::response(hash, &rest);
     }
     match response {
         Response::None => head(hash, 255, 0, 0),
@@ -447,20 +438,6 @@ pub fn response(hash: &mut RunningHash, response: &Response) {
         Response::BrokerHeartbeat(response) => quorum::heartbeat_response(hash, response),
         Response::AllocateProducerIds(response) => quorum::producer_ids_response(hash, response),
         Response::AssignReplicasToDirs(response) => quorum::directories_response(hash, response),
-        Response::CreateTopics(created) if created.error.is_none() && !created.omits_configs => {
-            admin::created_topics(hash, created);
-        }
-        Response::CreateTopics(_)
-        | Response::DeleteTopics(_)
-        | Response::CreatePartitions(_)
-        | Response::IncrementalAlterConfigs(_)
-        | Response::AddRaftVoter(_)
-        | Response::RemoveRaftVoter(_)
-        | Response::UpdateFeatures(_)
-        | Response::ElectLeaders(_)
-        | Response::AlterPartitionReassignments(_) => admin::outcome(hash, response),
-        Response::AlterClientQuotas(quotas) => admin::quotas_response(hash, quotas),
-        Response::ListPartitionReassignments(response) => admin::list_reassignments_response(hash, response),
         Response::Vote(response) => quorum::vote_response(hash, response),
         Response::FetchSnapshot(response) => quorum::fetch_snapshot_response(hash, response),
         Response::BeginQuorumEpoch(response) => {
@@ -523,7 +500,7 @@ fn epoch(epoch: Option<LeaderEpoch>) -> i32 {
 
 #[inline]
 pub fn error(error: Option<ErrorCode>) -> i32 {
-    error.map_or(0, |error| i32::from(error_codes::number(error)))
+    error.map_or(0, |error| i32::from(error.code()))
 }
 
 fn option(hash: &mut RunningHash, value: Option<i64>) {
@@ -563,7 +540,7 @@ fn result<T>(
             hash.put(0);
             value(hash, found);
         }
-        Err(error) => hash.put(1 | u64::from(error_codes::number(*error) as u16) << 16),
+        Err(error) => hash.put(1 | u64::from(error.code() as u16) << 16),
     }
 }
 
