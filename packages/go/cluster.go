@@ -13,7 +13,7 @@ import (
 )
 
 // Version is the release of Trial that this module belongs to.
-const Version = "0.1.6"
+const Version = "0.1.7"
 
 // Options describe a new cluster. The zero value means three brokers of the newest Kafka release.
 type Options struct {

@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>trial</groupId>
   <artifactId>trial-junit</artifactId>
-  <version>0.1.6</version>
+  <version>0.1.7</version>
   <description>
     A simulated Kafka cluster for JUnit tests, with faults on demand and a verdict.
     The binary with the classifier macos-arm64 has never been run.

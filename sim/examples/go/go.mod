@@ -4,7 +4,7 @@ go 1.27
 
 require (
 	github.com/twmb/franz-go v1.22.6
-	trialkafka v0.1.6
+	trialkafka v0.1.7
 )
 
 replace trialkafka => ../../../packages/go

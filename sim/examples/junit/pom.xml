@@ -25,7 +25,7 @@
     <dependency>
       <groupId>trial</groupId>
       <artifactId>trial-junit</artifactId>
-      <version>0.1.6</version>
+      <version>0.1.7</version>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -37,7 +37,7 @@
   </dependencies>
 
   <profiles>
-    <!-- With a release: mvn test -Dtrial.repository=/path/to/trial-junit-0.1.6 -Dtrial.platform=linux-x86_64
+    <!-- With a release: mvn test -Dtrial.repository=/path/to/trial-junit-0.1.7 -Dtrial.platform=linux-x86_64
          Without one, run `mvn install` in packages/junit first, and set TRIAL to the binary's path for both. -->
     <profile>
       <id>release</id>
@@ -56,7 +56,7 @@
         <dependency>
           <groupId>trial</groupId>
           <artifactId>trial-junit</artifactId>
-          <version>0.1.6</version>
+          <version>0.1.7</version>
           <classifier>${trial.platform}</classifier>
           <scope>test</scope>
         </dependency>
