@@ -537,7 +537,7 @@ impl NetworkClient {
     fn on_disconnect(&mut self, index: usize, loss: Loss, env: &mut Env<'_>) {
         self.idle_at[index] = Time::NEVER;
         let connection = &mut self.connections[index];
-        let Route { node, channel } = connection.route;
+        let node = connection.route.node;
         let timed_out = loss == Loss::TimedOut;
         if connection.is_connecting() {
             connection.setup_failures += 1;
