@@ -67,6 +67,11 @@ pub(super) fn search<'a>(
     let mut file = cluster.read()?;
     if let Some(system) = &system {
         file = with_settings(&file, &system.settings);
+        if arguments.file.is_none() {
+            let mut scenario = Scenario::clone(&file.scenario);
+            scenario.cluster.controller = system.controller;
+            file = file.changed(&file.source.name, scenario);
+        }
     }
     if system.is_none() && file.scenario.service().is_some_and(|step| step.system.is_some()) {
         let problem = Problem::new("the scenario is about a system, and has none of its commands");

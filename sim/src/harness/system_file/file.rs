@@ -6,6 +6,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Deserialize;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{Deserializer, Error, IgnoredAny, MapAccess, Visitor};
+use simulator::language::grammar::cluster::ControllerKind;
 use simulator::language::grammar::words::Table;
 use std::borrow::Cow;
 use std::fmt;
@@ -119,6 +120,9 @@ pub(super) struct SystemFile {
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Kafka {
+    /// `kraft` or `zookeeper`, unless a scenario file is given. Default: ZooKeeper, in the releases that have it.
+    #[serde(default)]
+    pub controller: ControllerKind,
     /// The host names besides `kafka`. In virtual time, each of their ports leads to a broker that is running.
     #[serde(default, rename = "names")]
     #[schemars(schema_with = "one_or_more")]

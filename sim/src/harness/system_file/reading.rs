@@ -19,6 +19,7 @@ use simulator::base::part_name::PartName;
 use simulator::base::real_programs::instance::MOST_INSTANCES;
 use simulator::language::check::eras;
 use simulator::language::check::given::{self, Given};
+use simulator::language::grammar::cluster::ControllerKind;
 use simulator::language::grammar::step::expectation::{Dataset, Expectation, Guarantee, topic_named};
 use simulator::language::grammar::step::outline::{MOST_PARTS, Outline, ServerOutline, ServiceOutline};
 use simulator::language::grammar::step::selection::Selection;
@@ -42,6 +43,7 @@ pub struct ReadSystem {
     pub outline: Outline,
     pub expect: Vec<Expectation>,
     pub era: Option<String>,
+    pub controller: ControllerKind,
     /// The settings of the brokers.
     pub settings: Vec<Given>,
     /// The variables in the files of `interpolate`, which may be secrets.
@@ -108,6 +110,7 @@ pub fn read(
         outline: Outline::default(),
         expect: Vec::new(),
         era: file.era.as_ref().map(|era| era.0.clone()),
+        controller: file.kafka.controller,
         settings: Vec::new(),
         interpolated,
         partitions: Vec::new(),

@@ -278,7 +278,7 @@ fn a_draft_has_no_password_of_kafkas_nodes_and_clients() {
     let draft =
         draft_of(&[("compose.yaml", WITH_LOGINS), ("Dockerfile", "FROM python:3\nCOPY . ."), ("app.py", "")]);
     assert!(!draft.contains("hunter-"), "{draft}");
-    assert_has(&draft, &["<fill in: the value of KAFKA_SASL_PASSWORD>", "-Xmx1g"]);
+    assert_has(&draft, &["<fill in: the value of KAFKA_SASL_PASSWORD>", "-Xmx1g", "\n  controller: kraft\n"]);
 }
 
 #[test]

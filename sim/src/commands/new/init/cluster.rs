@@ -45,6 +45,8 @@ const OF_REPLICATION: [&str; 3] = ["replication.factor", "min.isr", "min.insync.
 pub(super) struct Cluster {
     /// The release of the project's own Kafka.
     pub era: Option<String>,
+    /// Whether it uses KRaft in a release for which a system's cluster would use ZooKeeper.
+    pub chooses_kraft: bool,
     pub names: Vec<String>,
     pub published: Vec<String>,
     pub settings: Settings,
@@ -214,6 +216,8 @@ impl Cluster {
             );
         }
         let era = self.era.as_deref().and_then(|release| eras::read(release).ok());
+        let has_roles = settings_of(first).iter().any(|own| own.name == "process.roles");
+        self.chooses_kraft = has_roles && era.as_ref().is_some_and(Era::has_zookeeper);
         self.settings = import(first, count, era);
         // Kafka's default is 1, and Trial's for the topics that it creates is 3.
         self.settings.entry(PARTITIONS_SETTING.to_owned()).or_insert_with(|| "1".to_owned());

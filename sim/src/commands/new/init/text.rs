@@ -33,7 +33,7 @@ fn list(items: &[String]) -> String {
 impl Plan<'_> {
     fn cluster_lines(&self) -> Vec<String> {
         let Cluster { era, names, published, settings, topics, .. } = &self.cluster;
-        let mut own = Vec::new();
+        let mut own = Vec::from_iter(self.cluster.chooses_kraft.then(|| "  controller: kraft".to_owned()));
         own.extend((!names.is_empty()).then(|| format!("  names: {}", list(names))));
         own.extend((!published.is_empty()).then(|| format!("  publish: {}", list(published))));
         own.extend((!settings.is_empty()).then(|| {
