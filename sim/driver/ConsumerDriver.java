@@ -22,7 +22,6 @@ import java.util.regex.Pattern;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
-import org.apache.kafka.clients.consumer.InvalidOffsetException;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.common.KafkaException;
@@ -403,8 +402,7 @@ final class ConsumerDriver extends Driver implements ConsumerRebalanceListener {
         } catch (KafkaException | IllegalStateException | IllegalArgumentException error) {
             isInPoll = false;
             error.printStackTrace();
-            // A later `seek` of the scenario can correct an invalid offset.
-            if (error instanceof InvalidOffsetException || behaviour.survives(error)) {
+            if (behaviour.survives(error)) {
                 work(Duration.ofMillis(100));
             } else if (isSubscribed) {
                 mustClose = true;

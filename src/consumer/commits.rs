@@ -19,7 +19,7 @@ use super::back_off::Failed;
 use super::member::{BeforeJoin, Commit, PendingCommit, RequestPurpose};
 use super::membership::Phase;
 use super::position_validation::can_validate;
-use super::subscription_state::{FetchState, Position};
+use super::subscription_state::{FetchState, Position, PositionError};
 use super::{Consumer, member::Member};
 use crate::command::{CommitError, Delivery};
 use crate::error::ErrorCode;
@@ -388,7 +388,11 @@ impl Consumer {
     }
 
     fn on_positions_refused(&mut self, error: ErrorCode, env: &mut Env<'_>) {
-        self.throw_if_denied(error);
+        // With the consumer protocol, a stale epoch is retried, and the membership reports an unknown member.
+        let is_of_epoch = matches!(error, ErrorCode::STALE_MEMBER_EPOCH | ErrorCode::UNKNOWN_MEMBER_ID);
+        if !is_of_epoch || self.member_mut().membership.is_classic() {
+            self.throw_unless_retriable(error);
+        }
         let Member { membership, .. } = self.member_mut();
         if error == ErrorCode::UNKNOWN_MEMBER_ID && !membership.is_classic() {
             membership.fail_next_poll(error);
@@ -420,9 +424,7 @@ impl Consumer {
         }
         if committed.offset < Offset(0) {
             if !assigned.reset_by_policy(policy) {
-                // The group has no committed offset, and `auto.offset.reset` is `none`. Kafka's consumer throws
-                // NoOffsetForPartitionException in this case.
-                env.push(Effect::Deliver(Delivery::OffsetOutOfRange { partition, position: Offset::NONE }));
+                self.fail_position(partition, PositionError::NoOffset, env);
             }
             return;
         }

@@ -4,16 +4,20 @@
 //! |--------------------------------------------------------------|--------------------------------------------|
 //! | a refused login                                              | once for each refusal                      |
 //! | a denied topic or group, or an invalid name                  | once for each response                     |
+//! | an error of FindCoordinator, OffsetFetch or Fetch that the   | once for each response                     |
+//! | consumer does not retry                                      |                                            |
 //! | a batch that is corrupt or has an unknown compression type   | until a seek, a pause or a revocation      |
 //! | `allow.auto.create.topics=false` with a broker before 0.11   | once for each attempt to request metadata  |
+//! | a missing or invalid position with `auto.offset.reset=none`  | see `position_exceptions.rs`               |
 //!
 //! A real application that catches such an exception can spin. The simulated one gets at most one exception per
 //! [`POLL_TIMEOUT`].
 
 use super::Consumer;
 use super::application::{AfterException, Doing, POLL_TIMEOUT};
-use super::member::Held;
+use super::member::{Held, Member};
 use super::membership::RebalanceEvent;
+use super::position_exceptions::PositionExceptions;
 use crate::command::Delivery;
 use crate::error::ErrorCode;
 use crate::ids::TopicPartition;
@@ -34,6 +38,8 @@ pub(super) struct Exceptions {
     thrown_at: Option<Time>,
     /// Whether an exception has ended the application.
     pub has_ended: bool,
+    /// When `poll` throws for a position.
+    pub of_positions: PositionExceptions,
 }
 
 impl Consumer {
@@ -48,6 +54,13 @@ impl Consumer {
         self.exceptions.has_ended || self.share.as_ref().is_some_and(|share| share.has_ended_by_exception())
     }
 
+    /// Returns whether the simulated application is down because of an exception. That includes one in a rebalance,
+    /// after which it only stops polling.
+    pub fn is_down_after_exception(&self) -> bool {
+        let has_stopped = |member: &Member| !member.is_closed() && member.application.has_ended();
+        self.has_ended_by_exception() || (self.caller.is_none() && self.member().is_some_and(has_stopped))
+    }
+
     /// Returns whether an exception has ended the process, which its supervisor must now restart.
     pub fn has_crashed(&self) -> bool {
         self.behaviour.after_exception == AfterException::Restart && self.has_ended_by_exception()
@@ -55,8 +68,8 @@ impl Consumer {
 
     /// Returns whether the application catches exceptions, and still gets them.
     pub fn keeps_throwing(&self, now: Time) -> bool {
-        !self.exceptions.has_ended
-            && self.exceptions.thrown_at.is_some_and(|at| now.since(at) <= LONGEST_PAUSE)
+        let has_just_thrown = self.exceptions.thrown_at.is_some_and(|at| now.since(at) <= LONGEST_PAUSE);
+        !self.exceptions.has_ended && (has_just_thrown || self.has_position_error())
     }
 
     /// Returns the partition at whose position is a batch that keeps `poll` from returning any records.
@@ -69,7 +82,7 @@ impl Consumer {
         self.held.iter().find(blocks).map(|held| held.partition)
     }
 
-    /// Returns when a `poll` that is stuck at an unreadable batch next throws.
+    /// Returns when a `poll` that is stuck at an unreadable batch or a position next throws.
     pub(super) fn next_exception_at(&self, now: Time) -> Time {
         if self.exceptions.next_at > now { self.exceptions.next_at } else { now + POLL_TIMEOUT }
     }
@@ -81,22 +94,37 @@ impl Consumer {
         }
     }
 
+    /// Lets the next `poll` throw `error`, unless it is retriable.
+    pub(super) fn throw_unless_retriable(&mut self, error: ErrorCode) {
+        if !error.is_retriable() {
+            self.exceptions.unthrown = Some(error);
+        }
+    }
+
     /// Throws the exception that is waiting for `poll`, if there is one. Returns whether it did.
     #[inline]
     pub(super) fn throw_from_poll(&mut self, env: &mut Env<'_>) -> bool {
         let error = self.client.take_fatal_error().or_else(|| self.exceptions.unthrown.take());
-        let Some(error) = error.or_else(|| self.take_refused_topic()) else { return false };
+        let Some(error) = error.or_else(|| self.take_refused_topic()) else {
+            return self.exceptions.of_positions.is_possible && self.throw_for_position(env);
+        };
         if self.caller.is_none() && env.now < self.exceptions.next_at {
             return false;
         }
+        self.throw(Delivery::Rebalanced(RebalanceEvent::Refused(error)), env);
+        true
+    }
+
+    /// Gives an exception of `poll` to the application, which then polls again or ends.
+    #[cold]
+    pub(super) fn throw(&mut self, exception: Delivery, env: &mut Env<'_>) {
         (self.exceptions.thrown_at, self.exceptions.next_at) = (Some(env.now), env.now + POLL_TIMEOUT);
-        env.push(Effect::Deliver(Delivery::Rebalanced(RebalanceEvent::Refused(error))));
+        env.push(Effect::Deliver(exception));
         if !self.behaviour.after_exception.polls_again() {
             self.end_application(env);
         } else if let Some(member) = &mut self.member {
             member.application.poll(env.now);
         }
-        true
     }
 
     /// Returns the error of a new Metadata response that refuses a topic which the consumer or its group reads.
@@ -112,6 +140,7 @@ impl Consumer {
     pub(super) fn revive_application(&mut self) {
         if self.exceptions.has_ended {
             self.exceptions = Exceptions::default();
+            self.exceptions.of_positions.is_possible = self.assigned().iter().any(|it| it.error.is_some());
             self.client.take_fatal_error();
         }
     }

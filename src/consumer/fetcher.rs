@@ -23,7 +23,7 @@
 use super::isolation::Isolation;
 use super::member::Held;
 use super::position_validation::can_validate;
-use super::subscription_state::{AssignedPartition, End, FetchState, Position};
+use super::subscription_state::{AssignedPartition, End, FetchState, Position, PositionError};
 use super::without_group::Kept;
 use super::{Consumer, PendingCall, Purpose};
 use crate::client::{FetchSessionHandler, Leader, Metadata, Readiness};
@@ -307,7 +307,6 @@ impl Consumer {
     ) {
         let partition = fetched.partition;
         let (policy, offset) = (self.config.auto_offset_reset, fetch_offset);
-        self.throw_if_denied(error);
         let assigned = self
             .subscriptions
             .find(partition)
@@ -339,17 +338,20 @@ impl Consumer {
                     );
                 }
                 if !assigned.reset_by_policy(policy) {
-                    let position = position.offset;
-                    env.push(Effect::Deliver(Delivery::OffsetOutOfRange { partition, position }));
+                    self.fail_position(partition, PositionError::OutOfRange(position), env);
                 }
             }
             // Retry without a metadata update. UNKNOWN_LEADER_EPOCH means that the broker does not know the consumer's
             // leader epoch yet, but will learn it soon.
-            ErrorCode::UNKNOWN_LEADER_EPOCH
-            | ErrorCode::UNKNOWN_SERVER_ERROR
-            | ErrorCode::TOPIC_AUTHORIZATION_FAILED => {}
-            ErrorCode::CORRUPT_MESSAGE => self.exceptions.unthrown = Some(error),
-            _ => {
+            ErrorCode::UNKNOWN_LEADER_EPOCH | ErrorCode::UNKNOWN_SERVER_ERROR => {}
+            ErrorCode::NOT_LEADER_OR_FOLLOWER
+            | ErrorCode::REPLICA_NOT_AVAILABLE
+            | ErrorCode::KAFKA_STORAGE_ERROR
+            | ErrorCode::FENCED_LEADER_EPOCH
+            | ErrorCode::OFFSET_NOT_AVAILABLE
+            | ErrorCode::UNKNOWN_TOPIC_OR_PARTITION
+            | ErrorCode::UNKNOWN_TOPIC_ID
+            | ErrorCode::INCONSISTENT_TOPIC_ID => {
                 if self.era.rules.preferred_replica.is_given_up() {
                     assigned.preferred_replica = None;
                 }
@@ -361,6 +363,8 @@ impl Consumer {
                     assigned.leader_is(leader, can_validate(&self.client, leader.node));
                 }
             }
+            // `poll` throws for every other error, even for one that other requests retry.
+            _ => self.exceptions.unthrown = Some(error),
         }
         self.subscriptions.move_to_end(partition);
     }

@@ -17,7 +17,7 @@
 //! 7. [`membership`] implements the group protocol. Its requests go to the coordinator on a separate connection
 //!    (`member/`). Commits are in `commits.rs`.
 //!
-//! `poll` throws for a refused login, a denial and an unreadable batch (`exceptions.rs`).
+//! `poll` throws for a refused login, a denial, an unreadable batch and an invalid position (`exceptions.rs`).
 //!
 //! A test's own code can take the place of the application, and then makes each call itself (`caller`).
 //!
@@ -35,6 +35,7 @@ pub mod member;
 pub mod membership;
 mod offset_reset;
 mod poll;
+mod position_exceptions;
 mod position_validation;
 pub mod protocol;
 mod record_offsets;
@@ -49,13 +50,13 @@ use crate::client::{
     Awaited, ClientSettings, ExponentialBackoff, FetchSessionHandler, Leader, NetworkClient, Obstacle,
 };
 use crate::collections::Collect;
-use crate::command::{Delivery, MemberCommand, NodeCommand, StartAt};
+use crate::command::{MemberCommand, NodeCommand, StartAt};
 use crate::config::ConsumerConfig;
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, NodeId, Offset, TopicPartition};
 use crate::messages::Response;
 use crate::messages::fetch::{FetchPartition, IsolationLevel};
-use crate::node::{Effect, Env, Input, Node};
+use crate::node::{Env, Input, Node};
 use crate::phases::{Periodic, Phase};
 use crate::rules::client::position_validation::PositionValidation;
 use crate::rules::planted::Planted;
@@ -67,7 +68,7 @@ use member::{Held, Member};
 pub use record_offsets::record_ranges;
 use std::collections::VecDeque;
 use std::sync::Arc;
-use subscription_state::{AssignedPartition, FetchState, Subscriptions};
+use subscription_state::{AssignedPartition, FetchState, PositionError, Subscriptions};
 
 /// One consumer process.
 #[derive(Clone, Debug)]
@@ -325,9 +326,9 @@ impl Consumer {
         self.held.retain(|held| held.partition != partition);
         let Some(assigned) = self.subscriptions.find(partition) else { return };
         assigned.is_held = false;
+        self.exceptions.of_positions.next_truncation_at = Time::ZERO;
         if !assigned.seek(start, policy, leader, env.wall) {
-            // The partition has no position and there is no reset policy. Kafka throws NoOffsetForPartitionException.
-            env.push(Effect::Deliver(Delivery::OffsetOutOfRange { partition, position: Offset::NONE }));
+            self.fail_position(partition, PositionError::NoOffset, env);
         }
     }
 
@@ -418,12 +419,13 @@ impl Consumer {
     }
 
     /// Whether the consumer must suspend all fetching because one of its partitions has no position yet. Only consumers
-    /// up to Kafka 1.0 do that (see `missing-positions` in `src/rules`).
+    /// up to Kafka 1.0 do that (see `missing-positions` in `src/rules`), unless `poll` throws for the partition.
     fn lacks_positions(&self) -> bool {
         let lacks = |assigned: &AssignedPartition| {
             matches!(assigned.state, FetchState::AwaitReset { .. } | FetchState::AwaitCommitted)
         };
-        self.era.rules.missing_positions.stop_all() && self.subscriptions.partitions.iter().any(lacks)
+        (self.era.rules.missing_positions.stop_all() && self.subscriptions.partitions.iter().any(lacks))
+            || self.stuck_without_offset().is_some()
     }
 
     /// Runs one iteration of `poll` for a consumer without a group, and computes the next wake-up time.
@@ -445,6 +447,9 @@ impl Consumer {
             return;
         }
         let mut wake_at = self.send_validations(env).min(self.send_list_offsets(env));
+        if self.has_position_error() {
+            wake_at = wake_at.min(self.next_exception_at(env.now));
+        }
         if self.stuck_at_unreadable_batch().is_some() {
             wake_at = wake_at.min(self.next_exception_at(env.now));
         } else if !self.lacks_positions() {

@@ -9,7 +9,7 @@
 //! 4. Brokers before 2.3 do not accept this request from clients, so validation is skipped.
 //! 5. After any error or a lost connection, the consumer requests metadata and retries after `retry.backoff.ms`.
 
-use super::subscription_state::{FetchState, Position};
+use super::subscription_state::{FetchState, Position, PositionError};
 use super::{Consumer, PendingCall, Purpose};
 use crate::client::{Leader, NetworkClient, Readiness};
 use crate::command::Delivery;
@@ -140,7 +140,8 @@ impl Consumer {
         for (partition, answer) in response.partitions {
             match answer {
                 Ok(end) => self.on_epoch_end(call, partition, end, env),
-                Err(_) => {
+                Err(error) => {
+                    self.throw_if_denied(error);
                     self.schedule_retry(call, partition, env);
                     self.client.metadata.request_update();
                 }
@@ -186,8 +187,7 @@ impl Consumer {
             PositionCheck::Truncated => None,
         };
         if !assigned.reset_by_policy(policy) {
-            let position = position.offset;
-            env.push(Effect::Deliver(Delivery::LogTruncated { partition, position, diverges_at }));
+            self.fail_position(partition, PositionError::Truncated { position, diverges_at }, env);
         }
     }
 }

@@ -64,9 +64,24 @@ pub enum FetchState {
     AwaitValidation(Position),
     /// The consumer is fetching from this position.
     Fetching(Position),
-    /// The consumer has reported an error to the application, and does not read the partition until the application
-    /// seeks.
+    /// The consumer has no usable position and no reset policy, so `poll` throws.
     Stopped,
+}
+
+/// Why a consumer with `auto.offset.reset=none` cannot read a partition.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum PositionError {
+    /// The partition has no committed offset.
+    NoOffset,
+    /// The leader's log does not have this position.
+    OutOfRange(Position),
+    /// The leader's log was truncated below the position.
+    Truncated {
+        /// The position that was validated.
+        position: Position,
+        /// The offset at which the leader's log diverges from the records that the consumer has read, if known.
+        diverges_at: Option<Offset>,
+    },
 }
 
 /// One partition that a consumer reads.
@@ -95,6 +110,8 @@ pub struct AssignedPartition {
     pub is_paused: bool,
     /// The error of the partition's last fetch, if it failed. Used to report a repeated error only once.
     pub refused: Option<ErrorCode>,
+    /// The error for which the simulated application's `poll` throws. A change of the state clears it.
+    pub error: Option<PositionError>,
 }
 
 impl AssignedPartition {
@@ -112,6 +129,7 @@ impl AssignedPartition {
             is_held: false,
             is_paused: false,
             refused: None,
+            error: None,
         }
     }
 
@@ -133,6 +151,7 @@ impl AssignedPartition {
             );
         }
         self.state = state;
+        self.error = None;
         self.asked = None;
         self.not_before = Time::ZERO;
         self.failures = 0;

@@ -276,8 +276,10 @@ fn offset_out_of_range_applies_the_reset_policy() {
     refused(&mut bench, &sent, ErrorCode::OFFSET_OUT_OF_RANGE);
     assert_eq!(bench.delivered, [Delivery::OffsetOutOfRange { partition, position: Offset(5) }]);
     bench.advance(10_000);
-    assert_eq!(bench.waiting(ApiKey::Fetch), 0, "it waits for the application");
+    assert!(bench.node.has_ended());
+    assert_eq!(bench.waiting(ApiKey::Fetch), 0);
     bench.command(NodeCommand::Seek(partition, StartAt::Offset(Offset(2))));
+    bench.command(NodeCommand::Member(MemberCommand::Poll(true)));
     assert_eq!(offsets(&bench.take(ApiKey::Fetch)), [(0, 2)]);
 }
 
@@ -321,7 +323,32 @@ fn a_truncated_log_moves_the_position_back() {
     epoch_ended(&mut bench, 2, 4);
     let (position, diverges_at) = (Offset(5), Some(Offset(4)));
     assert_eq!(bench.delivered, [Delivery::LogTruncated { partition, position, diverges_at }]);
+    assert!(bench.node.has_ended());
     assert_eq!(bench.waiting(ApiKey::Fetch), 0);
+}
+
+#[test]
+fn an_application_that_polls_again_gets_a_truncation_once_per_request_timeout() {
+    let mut bench = reading("2.8", &[("auto.offset.reset", "none"), ("request.timeout.ms", "10000")]);
+    let after_exception = crate::common::AfterException::PollAgain;
+    bench.node.set_behaviour(Arc::new(ApplicationBehaviour { after_exception, ..Default::default() }));
+    move_leader(&mut bench);
+    epoch_ended(&mut bench, 2, 4);
+    epoch_ended(&mut bench, 2, 4);
+    bench.advance(9_000);
+    assert_eq!((bench.delivered.len(), bench.node.has_ended()), (1, false));
+    bench.advance(2_000);
+    assert_eq!(bench.delivered.len(), 2);
+}
+
+#[test]
+fn poll_throws_if_the_validation_of_a_position_is_denied() {
+    let mut bench = reading("2.8", &[]);
+    move_leader(&mut bench);
+    let sent = bench.take(ApiKey::OffsetsForLeaderEpoch);
+    let denial = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
+    bench.answer(&sent, OffsetsForLeaderEpochResponse { partitions: vec![(orders(0), Err(denial))] });
+    assert_eq!(bench.delivered, [Delivery::Rebalanced(membership::RebalanceEvent::Refused(denial))]);
 }
 
 #[test]

@@ -187,7 +187,7 @@ impl Consumer {
                 }
                 member.membership.on_find_coordinator(answer.coordinator, now);
                 if let Err(error) = answer.coordinator {
-                    self.throw_if_denied(error);
+                    self.throw_unless_retriable(error);
                     self.back_off(Failed::Search, env);
                     self.fail_waiting_commits(CommitError::Kafka(error), env);
                 } else {

@@ -308,29 +308,20 @@ pub fn delivery(delivery: &Delivery, context: &LineContext<'_>) -> Option<Wordin
             None => first_position(*partition, *new_offset, context),
         },
         Delivery::LogTruncated { partition, position, diverges_at } => {
-            let truncation = diverges_at
-                .map_or("the log was truncated at a lower offset".to_owned(), |offset| {
-                    format!("the log was truncated at offset {offset}")
-                });
-            plain(
-                Zoom::Story,
-                format!(
-                    "{partition_prefix}LogTruncationException: its position is {position}, {truncation}",
-                    partition_prefix = context.of(*partition)
-                ),
-            )
+            let end = diverges_at.map_or("a lower offset".to_owned(), |offset| format!("offset {offset}"));
+            let exception =
+                format!("LogTruncationException at offset {position} (the log was truncated at {end})");
+            group_lines::thrown(context.of(*partition), &exception, context)
         }
         Delivery::OffsetOutOfRange { partition, position: Offset::NONE } => {
-            let text = "NoOffsetForPartitionException: no offset is committed, and auto.offset.reset is none";
-            plain(Zoom::Story, format!("{}{text}", context.of(*partition)))
+            let exception =
+                "NoOffsetForPartitionException (no offset is committed, and auto.offset.reset is none)";
+            group_lines::thrown(context.of(*partition), exception, context)
         }
-        Delivery::OffsetOutOfRange { partition, position } => plain(
-            Zoom::Story,
-            format!(
-                "{partition_prefix}OffsetOutOfRangeException at offset {position}",
-                partition_prefix = context.of(*partition)
-            ),
-        ),
+        Delivery::OffsetOutOfRange { partition, position } => {
+            let exception = format!("OffsetOutOfRangeException at offset {position}");
+            group_lines::thrown(context.of(*partition), &exception, context)
+        }
         Delivery::EndOffset { partition, offset, broker } => plain(
             Zoom::Story,
             format!(

@@ -155,23 +155,26 @@ pub(super) fn of_member(note: &ClientNote, context: &LineContext<'_>) -> String 
     }
 }
 
+/// Returns the printed line for an exception of `poll`, with what the application does then. `prefix` names the
+/// partition, if the exception concerns one.
+pub(super) fn thrown(prefix: impl std::fmt::Display, exception: &str, context: &LineContext<'_>) -> Wording {
+    let (has_ended, has_crashed) = match &*context.nodes.slot(context.node).process {
+        Process::Consumer(consumer) => (consumer.has_ended(), consumer.has_crashed()),
+        _ => (true, false),
+    };
+    let then = match (has_ended, has_crashed) {
+        (_, true) => "so its process exits and is restarted",
+        (true, false) => "which ends its application",
+        (false, false) => "and its application polls again",
+    };
+    let once = !has_ended || has_crashed;
+    Wording { once, ..plain(Zoom::Story, format!("{prefix}`poll` THROWS {exception}, {then}")) }
+}
+
 /// Returns the printed line for a rebalance event that an application receives.
 pub(super) fn rebalanced(event: &RebalanceEvent, context: &LineContext<'_>) -> Wording {
     let member = member_of(context);
     let has_none = member.is_some_and(|member| member.membership.assigned().is_empty());
-    let thrown = |exception: &str| {
-        let (has_ended, has_crashed) = match &*context.nodes.slot(context.node).process {
-            Process::Consumer(consumer) => (consumer.has_ended(), consumer.has_crashed()),
-            _ => (true, false),
-        };
-        let then = match (has_ended, has_crashed) {
-            (_, true) => "so its process exits and is restarted",
-            (true, false) => "which ends its application",
-            (false, false) => "and its application polls again",
-        };
-        let once = !has_ended || has_crashed;
-        Wording { once, ..plain(Zoom::Story, format!("`poll` THROWS {exception}, {then}")) }
-    };
     let text = match event {
         RebalanceEvent::Revoked(revoked) => format!("revokes {}", partitions(revoked)),
         RebalanceEvent::Lost(lost) => {
@@ -190,8 +193,8 @@ pub(super) fn rebalanced(event: &RebalanceEvent, context: &LineContext<'_>) -> W
                 partitions = partitions(had)
             )
         }
-        RebalanceEvent::Threw(exception) => return thrown(exception),
-        RebalanceEvent::Refused(error) => return thrown(error.name(context.era())),
+        RebalanceEvent::Threw(exception) => return thrown("", exception, context),
+        RebalanceEvent::Refused(error) => return thrown("", error.name(context.era()), context),
     };
     plain(Zoom::Story, text)
 }

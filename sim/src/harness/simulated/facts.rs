@@ -8,7 +8,7 @@ use kafka::collections::{SortedMap, SortedSet};
 use kafka::command::{ClientError, Delivery};
 use kafka::consumer::membership::RebalanceEvent;
 use kafka::era::Era;
-use kafka::ids::{NodeId, TopicPartition};
+use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::time::Time;
 use simulator::base::nodes::{Process, Status};
 use simulator::history::accounts::audit::AuditedRecord;
@@ -162,6 +162,13 @@ impl Simulation {
                 Delivery::Rebalanced(RebalanceEvent::Threw(_)) => {
                     self.note_exception(world, *node, "an exception in a rebalance");
                 }
+                Delivery::OffsetOutOfRange { position: Offset::NONE, .. } => {
+                    self.note_exception(world, *node, "NoOffsetForPartitionException");
+                }
+                Delivery::OffsetOutOfRange { .. } => {
+                    self.note_exception(world, *node, "OffsetOutOfRangeException")
+                }
+                Delivery::LogTruncated { .. } => self.note_exception(world, *node, "LogTruncationException"),
                 _ => {}
             }
         }

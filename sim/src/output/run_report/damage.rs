@@ -49,7 +49,7 @@ pub(super) fn lines(result: &RunResult, experience: &Experience) -> Vec<String> 
 /// Names the consumers whose applications are down because of an exception, in a run in which `poll` has thrown.
 fn ended_applications(result: &RunResult) -> Option<String> {
     let nodes = &result.world.nodes;
-    let has_ended = |node: &NodeId| matches!(&*nodes.slot(*node).process, Process::Consumer(consumer) if consumer.has_ended_by_exception());
+    let has_ended = |node: &NodeId| matches!(&*nodes.slot(*node).process, Process::Consumer(consumer) if consumer.is_down_after_exception());
     let ended: Vec<&str> = nodes.ids().filter(has_ended).map(|node| nodes.name(node)).collect();
     (!ended.is_empty() && !result.figures.failed_polls.is_empty())
         .then(|| format!("an exception has ENDED the application of {}", few(&ended, ", ")))

@@ -141,10 +141,14 @@ fn a_poll_that_throws_is_the_reason_for_a_stall() {
     has(
         &story("3.9", "", consumer, &steps),
         &[
-            "waiting: `poll` has thrown OffsetOutOfRangeException",
+            "waiting: consumer-1 has stopped after `poll` threw an exception",
             "damage: `poll` THREW OffsetOutOfRangeException",
+            "damage: an exception has ENDED the application of consumer-1",
         ],
     );
+    let steps =
+        format!(r#"{{ "application": {{ "by": "consumer-1", "after_exception": "poll-again" }} }}, {steps}"#);
+    has(&story("3.9", "", consumer, &steps), &["waiting: `poll` has thrown OffsetOutOfRangeException"]);
 }
 
 #[test]

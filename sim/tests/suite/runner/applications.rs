@@ -192,6 +192,84 @@ fn a_corrupt_batch_stops_all_partitions_until_a_seek() {
 }
 
 #[test]
+fn poll_throws_for_a_position_that_is_out_of_range() {
+    let consumer = json!({ "auto.offset.reset": "none" });
+    for (word, reads_others) in [("close", false), ("poll-again", true)] {
+        let read = |value, is_read| match is_read {
+            true => json!({ "expect": { "read": value } }),
+            false => json!({ "expect": { "not": { "read": value } } }),
+        };
+        let steps = json!([
+            after_exception(word), produce("t-0", "m1"), { "run_until": { "acked": "m1" } },
+            { "consume": { "by": "consumer-1", "from": ["t-0", "t-1"], "start": "earliest" } },
+            { "run_until": { "read": "m1" } },
+            { "seek": { "by": "consumer-1", "of": "t-0", "to": 2 } }, { "run_for": "3s" },
+            produce("t-1", "m2"), { "run_for": "3s" }, read("m2", reads_others),
+            // The log grows to the position, which is then valid without a seek.
+            produce("t-0", "m3"), produce("t-0", "m4"), { "run_for": "4s" }, read("m4", reads_others),
+        ]);
+        let clients = clients_of("4.4", cluster(consumer.clone()), steps);
+        let exceptions = clients["polls_failed_by"]["OffsetOutOfRangeException"].as_u64().unwrap();
+        assert!(if reads_others { (3..=8).contains(&exceptions) } else { exceptions == 1 }, "{clients}");
+    }
+}
+
+#[test]
+fn a_partition_without_an_offset_stops_all_partitions_until_a_seek() {
+    const NO_OFFSET: &str = "NoOffsetForPartitionException";
+    let seek = |of| json!({ "seek": { "by": "consumer-1", "of": of, "to": 0 } });
+    for (mut consumer, reads) in consumers().into_iter().take(2) {
+        consumer["auto.offset.reset"] = "none".into();
+        let run = |steps| folder("4.4", cluster(consumer.clone()), steps).trial("run s.json");
+        run(json!([reads, { "run_for": "3s" }]))
+            .says(0, &[NO_OFFSET, "an exception has ENDED the application of consumer-1"]);
+        let steps = json!([after_exception("restart"), reads, { "run_for": "3s" }]);
+        let clients = clients_of("4.4", cluster(consumer.clone()), steps);
+        assert!(clients["polls_failed_by"][NO_OFFSET].as_u64() >= Some(1), "{clients}");
+        let ran = run(json!([
+            after_exception("poll-again"), reads, { "run_for": "3s" },
+            seek("t-0"), produce("t-0", "m1"), { "run_for": "3s" }, { "expect": { "not": { "read": "m1" } } },
+            seek("t-1"), { "run_until": { "read": "m1" } },
+        ]));
+        ran.says(0, &[NO_OFFSET]);
+    }
+}
+
+#[test]
+fn poll_throws_for_an_error_that_the_consumer_does_not_retry() {
+    let cases = [
+        ("FindCoordinator", "UNKNOWN_SERVER_ERROR", true),
+        ("OffsetFetch", "UNKNOWN_SERVER_ERROR", true),
+        ("OffsetFetch", "COORDINATOR_LOAD_IN_PROGRESS", false),
+        ("Fetch", "UNSUPPORTED_VERSION", true),
+        ("Fetch", "UNKNOWN_SERVER_ERROR", false),
+    ];
+    for (consumer, reads) in consumers().into_iter().take(2) {
+        for (api, error, throws) in cases {
+            let respond = json!({ "respond": { "api": api, "error": error, "count": 1 } });
+            let steps = json!([respond, reads, produce("t-0", "m1"), { "run_for": "3s" }]);
+            let clients = clients_of("4.4", cluster(consumer.clone()), steps);
+            let expected = if throws { (json!({ error: 1 }), 0) } else { (json!({}), 1) };
+            assert_eq!(
+                (clients["polls_failed_by"].clone(), received(&clients)),
+                expected,
+                "{api} {consumer}"
+            );
+        }
+    }
+}
+
+#[test]
+fn the_damage_names_an_application_that_an_exception_in_a_rebalance_has_ended() {
+    for ((consumer, reads), api) in consumers().into_iter().zip(["JoinGroup", "ConsumerGroupHeartbeat"]) {
+        let respond = json!({ "respond": { "api": api, "error": "GROUP_MAX_SIZE_REACHED", "count": 1 } });
+        folder("4.4", cluster(consumer), json!([respond, reads, { "run_for": "3s" }]))
+            .trial("run s.json")
+            .says(0, &["an exception has ENDED the application of consumer-1"]);
+    }
+}
+
+#[test]
 fn a_share_consumer_rejects_a_corrupt_batch_and_throws() {
     let [.., (consumer, reads)] = consumers();
     let steps = json!([

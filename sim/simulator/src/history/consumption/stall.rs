@@ -304,6 +304,13 @@ impl Diagnosis<'_> {
                      compression type, and it cannot continue without a seek"
                 ));
             }
+            _ if consumer.stuck_without_offset().is_some() && !consumer.has_ended() => {
+                let partition = consumer.stuck_without_offset()?;
+                return Some(format!(
+                    "each `poll` of {name} throws NoOffsetForPartitionException for {partition}, and it cannot \
+                     continue without a seek"
+                ));
+            }
             Some(it) if it.in_send_since().is_some() => {
                 return Some(format!("{name} is blocked in `send()`"));
             }

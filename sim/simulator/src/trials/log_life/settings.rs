@@ -44,9 +44,8 @@ pub(crate) fn vary_cluster(random: &Random, era: &Era, cluster: &mut Cluster, sh
     for (name, spec) in &mut cluster.clients.0 {
         let settings = &mut spec.settings;
         if name.starts_with("consumer-") {
-            // With `auto.offset.reset=none`, a consumer without a valid position stops until its application calls
-            // `seek`. In generated scenarios only `consumer-2` calls `seek` repeatedly, so only that consumer may get
-            // `none`.
+            // With `auto.offset.reset=none`, an invalid position ends the application. In generated scenarios only
+            // `consumer-2` is told repeatedly where to read, which starts it again, so only it may get `none`.
             let none = u32::from(name == CONSUMER) * 2;
             settings.replace(
                 "auto.offset.reset",
