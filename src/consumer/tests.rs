@@ -2,8 +2,7 @@
 
 use super::*;
 use crate::client::testing::{Bench, Sent, orders};
-use crate::command::NodeCommand;
-use crate::command::{MemberCommand, ProducerRecord};
+use crate::command::{Delivery, MemberCommand, NodeCommand, ProducerRecord};
 use crate::error::ErrorCode;
 use crate::ids::LeaderEpoch;
 use crate::log::batch::{BatchHeader, RecordBatch};

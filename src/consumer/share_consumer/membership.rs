@@ -173,7 +173,7 @@ impl Membership {
             Response::FindCoordinator(found) => match found.coordinator {
                 Ok((_, node)) => self.coordinator = Some(node),
                 Err(error) => {
-                    self.unthrown = self.unthrown.or(error.is_denial().then_some(error));
+                    self.unthrown = self.unthrown.or((!error.is_retriable()).then_some(error));
                     self.retry(true, context);
                 }
             },

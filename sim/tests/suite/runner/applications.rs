@@ -223,9 +223,8 @@ fn a_partition_without_an_offset_stops_all_partitions_until_a_seek() {
         let run = |steps| folder("4.4", cluster(consumer.clone()), steps).trial("run s.json");
         run(json!([reads, { "run_for": "3s" }]))
             .says(0, &[NO_OFFSET, "an exception has ENDED the application of consumer-1"]);
-        let steps = json!([after_exception("restart"), reads, { "run_for": "3s" }]);
-        let clients = clients_of("4.4", cluster(consumer.clone()), steps);
-        assert!(clients["polls_failed_by"][NO_OFFSET].as_u64() >= Some(1), "{clients}");
+        run(json!([after_exception("restart"), reads, { "run_for": "3s" }]))
+            .says(0, &[NO_OFFSET, "so its process exits and is restarted"]);
         let ran = run(json!([
             after_exception("poll-again"), reads, { "run_for": "3s" },
             seek("t-0"), produce("t-0", "m1"), { "run_for": "3s" }, { "expect": { "not": { "read": "m1" } } },
@@ -257,6 +256,15 @@ fn poll_throws_for_an_error_that_the_consumer_does_not_retry() {
             );
         }
     }
+}
+
+#[test]
+fn a_share_consumer_throws_for_a_coordinator_lookup_that_it_does_not_retry() {
+    let [.., (consumer, reads)] = consumers();
+    let respond =
+        json!({ "respond": { "api": "FindCoordinator", "error": "UNKNOWN_SERVER_ERROR", "count": 1 } });
+    let clients = clients_of("4.4", cluster(consumer), json!([respond, reads, { "run_for": "3s" }]));
+    assert_eq!(clients["polls_failed_by"], json!({ "UNKNOWN_SERVER_ERROR": 1 }));
 }
 
 #[test]
