@@ -221,11 +221,26 @@ impl Broker {
         self.data.is_shutting_down
     }
 
-    /// Tells a KRaft broker whether the time that it needs to load or close its logs is still passing.
+    /// Tells the broker whether the time that it needs to load or close its logs is still passing.
     pub fn set_busy_with_logs(&mut self, is_busy: bool, now: Time) {
-        if let ControlPlane::KRaft(control) = &mut self.control {
-            control.set_busy_with_logs(is_busy, now);
+        match &mut self.control {
+            ControlPlane::ZooKeeper(control) => control.set_busy_with_logs(is_busy),
+            ControlPlane::KRaft(control) => control.set_busy_with_logs(is_busy, now),
         }
+    }
+
+    /// Tells the broker that closing its logs will take time. With ZooKeeper, it then keeps its session until
+    /// [`Broker::set_busy_with_logs`] says that the time has passed.
+    pub fn expect_slow_close(&mut self) {
+        if let ControlPlane::ZooKeeper(control) = &mut self.control {
+            control.closes_logs_slowly = true;
+        }
+    }
+
+    /// Returns whether a part of this closing broker works on until the logs are closed: its ZooKeeper session, or the
+    /// controller of a combined node.
+    pub fn works_while_closing(&self) -> bool {
+        self.as_controller().is_some() || self.with_zookeeper().is_some_and(ZooKeeperControl::is_closing_logs)
     }
 
     /// Returns the number of partitions in one of the broker's fetch sessions.

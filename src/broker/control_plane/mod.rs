@@ -49,9 +49,12 @@ impl ControlPlane {
         }
     }
 
-    /// Returns whether a KRaft broker is loading its logs or has stopped, so that only its control plane works.
+    /// Returns whether the broker is busy with its logs or has stopped, so that only its control plane works.
     pub fn is_data_plane_idle(&self) -> bool {
-        matches!(self, ControlPlane::KRaft(control) if control.is_data_plane_idle())
+        match self {
+            ControlPlane::ZooKeeper(control) => control.is_closing_logs(),
+            ControlPlane::KRaft(control) => control.is_data_plane_idle(),
+        }
     }
 
     /// Returns the newest controller epoch that this incarnation of the broker has accepted.

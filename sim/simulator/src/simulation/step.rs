@@ -466,6 +466,12 @@ impl World {
             Some(work) => (Some(Phase::of(&work)), work.began, Some(work.recording)),
             None => (Phase::before(process, machine, &input), now, None),
         };
+        if phase == Some(Phase::Closing)
+            && machine.server.is_some()
+            && let Process::Broker(broker) = &mut *process
+        {
+            broker.expect_slow_close();
+        }
         {
             let mut recorded = RecordingDisk { disk: &mut machine.disk, recording: &mut recording };
             let disk: &mut dyn Disk = if phase.is_some() { &mut recorded } else { recorded.disk };

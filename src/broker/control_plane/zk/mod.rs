@@ -76,6 +76,8 @@ pub(in crate::broker) struct ZooKeeperControl {
     /// The notifications of failed log directories that ZooKeeper has not confirmed yet.
     log_dir_events: Vec<Ticket>,
     shutdown: Option<Shutdown>,
+    /// Whether closing the logs takes time, because the broker's machine has limits.
+    pub(in crate::broker) closes_logs_slowly: bool,
     creating_offsets: Option<Box<TopicCreation>>,
     topic_admin: TopicAdmin,
     claiming: Option<PendingClaim>,
@@ -113,6 +115,7 @@ impl ZooKeeperControl {
             isr_writer: IsrWriter::new(era.rules.expired_isr_write),
             log_dir_events: Vec::new(),
             shutdown: None,
+            closes_logs_slowly: false,
             creating_offsets: None,
             topic_admin: TopicAdmin::default(),
             claiming: None,

@@ -139,6 +139,9 @@ impl ZooKeeperControl {
     /// Applies the queued requests from the controller in arrival order. Stops at the first request that must still
     /// wait for a topic config or a lock.
     pub(super) fn apply_control_requests(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
+        if self.is_closing_logs() {
+            return;
+        }
         while let Some(first) = self.requests.waiting.front() {
             let needs_fetchers = !matches!(first.request, Request::UpdateMetadata(_));
             if self.requests.unsent.is_some() || self.requests.awaits_fetcher && needs_fetchers {

@@ -5,7 +5,7 @@
 //!    after `controlled.shutdown.retry.backoff.ms`. It makes at most `controlled.shutdown.max.retries` attempts in
 //!    total. Meanwhile it keeps serving requests, but starts no new fetchers.
 //! 2. The broker stops its fetchers and flushes its logs, even if step 1 failed. It writes the checkpoints and the
-//!    clean shutdown file.
+//!    clean shutdown file. While that takes time, it stays registered, and its controller keeps working.
 //! 3. The broker closes its session, which deletes its ephemeral nodes immediately, and exits.
 //!
 //! Start-up fails if a different session owns the broker's znode. In every release, the broker then runs only steps 2
@@ -52,6 +52,10 @@ enum Step {
     BackingOff {
         until: Time,
     },
+    /// The broker has closed its ports, and keeps its session until the time for closing its logs has passed.
+    ClosingLogs {
+        is_done: bool,
+    },
     ClosingSession {
         deadline: Time,
     },
@@ -71,6 +75,7 @@ impl Shutdown {
             | Step::FindingController(_)
             | Step::FindingAddress(_)
             | Step::AwaitingResponse
+            | Step::ClosingLogs { .. }
             | Step::Hanging => None,
         }
     }
@@ -82,7 +87,7 @@ impl Shutdown {
 
     /// Returns whether the broker has stopped serving requests.
     pub fn is_closing(&self) -> bool {
-        matches!(self.step, Step::ClosingSession { .. } | Step::Hanging)
+        matches!(self.step, Step::ClosingLogs { .. } | Step::ClosingSession { .. } | Step::Hanging)
     }
 
     /// Moves the broker's shutdown to the step `to`. No step may follow `ClosingSession` or `Hanging` (a deadlocked
@@ -91,13 +96,15 @@ impl Shutdown {
         let from = self.step;
         let starts_attempt = matches!(from, Step::Started | Step::BackingOff { .. });
         let is_looking_up = matches!(from, Step::FindingController(_) | Step::FindingAddress(_));
+        let may_close = starts_attempt || from == Step::AwaitingResponse;
         let is_allowed = match to {
             Step::Started => false,
             Step::FindingController(_) => starts_attempt,
             Step::FindingAddress(_) => matches!(from, Step::FindingController(_)),
             Step::AwaitingResponse => starts_attempt || is_looking_up,
             Step::BackingOff { .. } => !self.is_closing(),
-            Step::ClosingSession { .. } | Step::Hanging => starts_attempt || from == Step::AwaitingResponse,
+            Step::ClosingLogs { .. } | Step::Hanging => may_close,
+            Step::ClosingSession { .. } => may_close || from == Step::ClosingLogs { is_done: true },
         };
         assert!(is_allowed, "a broker's shutdown cannot go from {from:?} to {to:?}");
         self.step = to;
@@ -233,6 +240,27 @@ impl ZooKeeperControl {
         }
         data.fetchers.shut_down(env);
         data.replicas.shut_down(env);
+        if self.closes_logs_slowly && self.lifecycle.is_running() {
+            let shutdown = self.shutdown.as_mut().expect("a shutdown is in progress");
+            shutdown.transition(Step::ClosingLogs { is_done: false });
+        } else {
+            self.close_session(data, env);
+        }
+    }
+
+    /// Returns whether the broker waits for the time that it needs to close its logs.
+    pub(in crate::broker) fn is_closing_logs(&self) -> bool {
+        self.shutdown.as_ref().is_some_and(|shutdown| matches!(shutdown.step, Step::ClosingLogs { .. }))
+    }
+
+    /// Records whether the time for closing the logs is still passing.
+    pub(in crate::broker) fn set_busy_with_logs(&mut self, is_busy: bool) {
+        if let Some(Shutdown { step: Step::ClosingLogs { is_done }, .. }) = &mut self.shutdown {
+            *is_done = !is_busy;
+        }
+    }
+
+    fn close_session(&mut self, data: &DataPlane, env: &mut Env<'_>) {
         self.session.close(env);
         let deadline = env.now + data.config.zookeeper_session_timeout;
         self.shutdown
@@ -254,9 +282,10 @@ impl ZooKeeperControl {
 
     /// Handles the shutdown's timeouts that are due.
     pub(super) fn wake_shutdown(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
-        let step = self.shutdown.as_ref().map(|shutdown| shutdown.step);
-        if matches!(step, Some(Step::BackingOff { until }) if until <= env.now) {
-            self.attempt_shutdown(data, env);
+        match self.shutdown.as_ref().map(|shutdown| shutdown.step) {
+            Some(Step::BackingOff { until }) if until <= env.now => self.attempt_shutdown(data, env),
+            Some(Step::ClosingLogs { is_done: true }) => return self.close_session(data, env),
+            _ => {}
         }
         self.exit_if_closed(env);
     }

@@ -1,4 +1,5 @@
-//! The time in which a KRaft broker loads or closes its logs, while its Raft client and its controller continue.
+//! The time in which a broker loads or closes its logs, while its control plane continues: the Raft client and the
+//! controller with KRaft, and during a shutdown the session and the controller with ZooKeeper.
 //!
 //! The work first waits for the disk, and then uses the CPU. Meanwhile the network threads read no request, and a
 //! SIGTERM waits.
@@ -19,13 +20,13 @@ pub(super) struct LogThreads {
 }
 
 impl BrokerMachine {
-    /// Returns the time at which a KRaft broker will have loaded or closed its logs, if it is doing so.
+    /// Returns the time at which the broker will have loaded or closed its logs, if it is doing so.
     #[inline]
     pub fn logs_done_at(&self) -> Option<Time> {
         self.log_threads.as_ref().map(|threads| threads.ends)
     }
 
-    /// Returns the time until which the loading or closing of a KRaft broker's logs waits for the disk.
+    /// Returns the time until which the loading or closing of the broker's logs waits for the disk.
     pub fn logs_wait_for_disk_until(&self) -> Option<Time> {
         self.log_threads.as_ref().map(|threads| threads.disk_until)
     }

@@ -13,7 +13,7 @@
 //! then locked until the broker has spent the CPU time for all the changes that this input caused.
 //!
 //! Logs are loaded and closed in one step, and the time for that passes afterwards. A kill during that time undoes the
-//! rest of the work ([`crate::engine::disk::replay`]). A KRaft broker's control plane continues ([`super::log_work`]).
+//! rest of the work ([`crate::engine::disk::replay`]). The control plane continues ([`super::log_work`]).
 //!
 //! Left out: Kafka's ZooKeeper client keeps running while logs are loaded. In the simulation it waits too.
 
@@ -101,15 +101,15 @@ impl BrokerMachine {
         }
         let mut delays = Delays::of_one_thread(BETWEEN_STEPS, Micros::ZERO);
         if is_loading {
-            // A KRaft broker closes its logs in the step in which it stops.
-            let closes_logs = step.broker.is_closing() && !(self.is_kraft && self.is_closing);
+            // A broker closes its logs in the step in which it stops.
+            let closes_logs = step.broker.is_closing() && !self.is_closing;
             // Only opening and closing the logs holds up the whole broker. On a slow disk, any other work of a
             // starting broker is left to its thread, so that the broker's heartbeats go on.
             let is_of_one_thread = self.storage.slowdown > 1 && disk.opened == 0 && !closes_logs;
             let of_process = if is_of_one_thread { DiskWork::default() } else { std::mem::take(&mut disk) };
             let loading = self.loading_time(&step, of_process);
             let control_plane_continues = match step.broker.is_closing() {
-                true => closes_logs && step.broker.as_controller().is_some(),
+                true => closes_logs && step.broker.works_while_closing(),
                 false => self.is_kraft && !self.is_serving && loading.segments > 0,
             };
             if control_plane_continues {

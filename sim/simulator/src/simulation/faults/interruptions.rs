@@ -78,7 +78,7 @@ impl World {
         Some(event)
     }
 
-    /// Tells a KRaft broker that the time for loading or closing its logs has passed.
+    /// Tells a broker that the time for loading or closing its logs has passed.
     #[cold]
     pub(in crate::simulation) fn finish_log_work(&mut self, node: NodeId) -> EventId {
         let now = self.nodes.now;
@@ -90,7 +90,7 @@ impl World {
         id
     }
 
-    /// Ends a process that exits by itself. A KRaft broker may do so while it is still loading or closing its logs.
+    /// Ends a process that exits by itself. A broker may do so while it is still loading or closing its logs.
     #[cold]
     pub(in crate::simulation) fn exit(&mut self, node: NodeId, id: EventId, reason: ExitReason) {
         let work = self.kernel.machines[usize::from(node.0)].blocked.by_logs.as_ref();

@@ -27,6 +27,7 @@ fn a_broker_that_ends_while_it_closes_its_logs_starts_uncleanly() {
                 { "shutdown": "broker-1" },
                 { "run_for": "8s" },
                 { end: "broker-1" },
+                { "run_for": "25s" },
                 { "restart": "broker-1" },
                 { "run_for": "40s" },
                 { "expect": { "replica": { "at": "broker-1", "of": "t-0", "log": ["m1@0"] } } },
@@ -39,6 +40,41 @@ fn a_broker_that_ends_while_it_closes_its_logs_starts_uncleanly() {
 }
 
 #[test]
+fn a_broker_that_is_killed_while_it_closes_its_logs_leaves_its_znode() {
+    let [zookeeper, ..] = control_planes();
+    // With this session, the znode outlasts the 10 s for which the broker loads its log.
+    let long_session = json!({ "settings": { "zookeeper.session.timeout.ms": 40_000 } });
+    for (stop, is_alive) in [(json!({ "kill": "broker-1" }), false), (json!({ "run_for": "3s" }), true)] {
+        let alive = json!({ "alive": "broker-1" });
+        let steps = after_a_write(&json!([
+            { "shutdown": "broker-1" },
+            { "run_for": "8s" },
+            stop,
+            { "restart": "broker-1" },
+            { "run_for": "40s" },
+            { "expect": if is_alive { alive } else { json!({ "not": alive }) } },
+        ]));
+        story(&[&zookeeper, &slow_logs(), &long_session], &steps);
+    }
+}
+
+#[test]
+fn a_controller_with_zookeeper_keeps_its_session_until_its_logs_are_closed() {
+    let [zookeeper, ..] = control_planes();
+    let short_session = json!({ "settings": { "zookeeper.session.timeout.ms": 6000 } });
+    let steps = after_a_write(&json!([
+        { "shutdown": "broker-2" },
+        { "run_for": "9s" },
+        { "expect": { "controller": { "is": "broker-2" } } },
+        { "run_until": { "not": { "alive": "broker-2" }, "within": "4s" } },
+        { "run_until": { "controller": {}, "within": "1s" } },
+        { "restart": "broker-2" },
+        { "run_for": "1s" },
+    ]));
+    assert_has(&story(&[&zookeeper, &slow_logs(), &short_session], &steps), CLEAN);
+}
+
+#[test]
 fn a_power_failure_loses_the_records_that_the_shutdown_has_not_flushed_yet() {
     let [zookeeper, ..] = control_planes();
     for (time, log_end) in [("500ms", 0), ("15s", 1)] {
@@ -46,6 +82,7 @@ fn a_power_failure_loses_the_records_that_the_shutdown_has_not_flushed_yet() {
             { "shutdown": "broker-1" },
             { "run_for": time },
             { "power_off": "broker-1" },
+            { "run_for": "25s" },
             { "hold": { "api": "Fetch", "from": "broker-1" }, "allow_no_effect": true },
             { "restart": "broker-1" },
             { "run_for": "40s" },
@@ -81,6 +118,7 @@ fn a_grace_period_kills_only_a_broker_that_is_still_there() {
             let steps = after_a_write(&json!([
                 { "shutdown": { "node": "broker-1", "grace_period": grace_period } },
                 { "run_until": { "not": { "alive": "broker-1" } } },
+                { "run_for": "25s" },
                 { "restart": "broker-1" },
                 { "run_for": "40s" },
                 { "expect": { "alive": "broker-1" } },
@@ -96,7 +134,7 @@ fn a_grace_period_kills_only_a_broker_that_is_still_there() {
 fn a_rolling_restart_kills_the_broker_whose_disk_is_too_slow_for_its_grace_period() {
     let steps = after_a_write(&json!([
         slow_disk("broker-1", 10_000),
-        { "rolling_restart": { "of": "brokers", "grace_period": "10s" } },
+        { "rolling_restart": { "of": "brokers", "grace_period": "10s", "down_for": "25s" } },
     ]));
     let story = story(&[], &steps);
     assert_has(&story, "kill broker-1: its grace period");
