@@ -324,6 +324,20 @@ impl Era {
         Era { release, rules: Rules::of(release) }
     }
 
+    /// Returns the behaviour of this release with ZooKeeper if its `inter.broker.protocol.version` is that of
+    /// `protocol`. The mechanisms that need a newer version from other brokers then stay as they were.
+    #[must_use]
+    pub fn with_protocol_of(mut self, protocol: &Era) -> Era {
+        if protocol.release < self.release && protocol.release.line() != self.release.line() {
+            self.rules.truncation = protocol.rules.truncation;
+            self.rules.broker_epoch = protocol.rules.broker_epoch;
+            self.rules.stop_replica = protocol.rules.stop_replica;
+            self.rules.isr_writer = protocol.rules.isr_writer;
+            self.rules.producer_id_source = protocol.rules.producer_id_source;
+        }
+        self
+    }
+
     /// Parses a release such as `2.8.1`. A minor version such as `2.8` or `0.10.2` means its last patch release.
     ///
     /// # Errors

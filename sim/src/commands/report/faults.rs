@@ -122,13 +122,18 @@ impl StandardIncident {
             StandardIncident::RollingUpgrade => {
                 let target = subject.target.as_ref().ok_or("it requires `--upgrade-to`")?;
                 let mut steps = roll(Some(target.to_string()));
-                let level = json!({ "set_feature": { "feature": "metadata.version", "level": target.release.line() } });
-                let is_raised = uses_kraft && target.release.line() != subject.era.release.line();
-                steps.extend(is_raised.then_some(level).into_iter().chain([json!({ "run_for": "10s" })]));
-                let then = if is_raised { ". Then metadata.version is raised" } else { "" };
-                let second =
-                    "The second rolling restart, which raises inter.broker.protocol.version, is not played";
-                let then = if uses_kraft { then.to_owned() } else { format!(". {second}") };
+                let line = target.release.line();
+                let (raise, then) = if uses_kraft {
+                    let level = json!({ "set_feature": { "feature": "metadata.version", "level": line } });
+                    (level, ". Then metadata.version is raised")
+                } else {
+                    let settings = json!({ "inter.broker.protocol.version": line });
+                    let roll = json!({ "rolling_restart": { "of": "brokers", "settings": settings } });
+                    (roll, ". A second rolling restart raises inter.broker.protocol.version")
+                };
+                let is_raised = line != subject.era.release.line();
+                steps.extend(is_raised.then_some(raise).into_iter().chain([json!({ "run_for": "10s" })]));
+                let then = if is_raised { then } else { "" };
                 (format!("{in_turn}. Each node restarts with Kafka {target}{then}"), steps.into())
             }
         })

@@ -73,6 +73,24 @@ fn an_upgrade_with_zookeeper_can_be_rolled_back() {
 }
 
 #[test]
+fn leaders_write_the_isr_to_zookeeper_until_the_protocol_version_is_raised() {
+    let upgrade = r#"{ "rolling_restart": { "of": "brokers", "release": "2.8" } }"#;
+    let restart = r#"{ "rolling_restart": { "of": "brokers" } }"#;
+    let raise = r#"{ "rolling_restart": { "of": "brokers", "settings": { "inter.broker.protocol.version": "2.8" } } }"#;
+    let old = r#""eras": { "brokers": "2.6", "clients": "2.6" }"#;
+    let mixed = r#""eras": { "brokers": "2.8", "broker-2": "2.6", "clients": "2.6" }"#;
+    for (keys, steps, asks_controller) in [
+        (old, format!("{upgrade}, {restart}"), false),
+        (old, format!("{upgrade}, {raise}"), true),
+        (mixed, restart.to_owned(), false),
+    ] {
+        let ran = run_with(keys, &steps);
+        let story = &ran.says(0, &[]).out;
+        assert_eq!(story.contains("rule isr-writer: alter-partition"), asks_controller, "{story}");
+    }
+}
+
+#[test]
 fn combined_nodes_can_raise_the_metadata_version_after_an_upgrade() {
     let keys = r#""controller": "kraft", "controllers": "combined", "eras": { "brokers": "3.7" }"#;
     let steps = r#"{ "rolling_restart": { "of": "brokers", "release": "3.9" } },

@@ -1,5 +1,8 @@
 //! The release and the settings that each node has after the steps that change them, such as `restart_with`. The same
 //! code validates those steps before the run, and builds the node during the run.
+//!
+//! With ZooKeeper, brokers keep the `inter.broker.protocol.version` of the oldest release in which one of them started,
+//! as Kafka's procedure for upgrades demands, until a step changes that setting.
 
 use super::broker_settings::{of_broker, pairs};
 use super::eras::{self, has_quorum, of_node};
@@ -17,6 +20,8 @@ use kafka::ids::BrokerId;
 use kafka::log::batch::MessageFormat;
 use kafka::messages::ApiKey;
 use kafka::metadata::version::MetadataVersion;
+
+pub(super) const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
 
 /// The settings that identify a node, its data or its place. A restart cannot change them.
 const IDENTITY: [&str; 9] = [
@@ -91,6 +96,8 @@ pub enum Refused {
 #[derive(Clone)]
 struct Deployment {
     era: Era,
+    /// The release of a broker's `inter.broker.protocol.version`. `None` for other nodes, and with KRaft.
+    protocol: Option<Era>,
     settings: Vec<(String, String)>,
 }
 
@@ -136,7 +143,17 @@ impl Start<'_> {
         self.names.client(node).map_or(ConfigKind::Broker, |client| client.kind.config_kind())
     }
 
-    fn build(self, node: &str, Deployment { era, settings }: &Deployment) -> Result<NodeKind, ConfigError> {
+    /// Returns the release of the brokers' `inter.broker.protocol.version` when the run starts, or `None` with KRaft.
+    pub(super) fn protocol(self) -> Option<Era> {
+        let eras = self.names.brokers.iter().map(|broker| of_node(self.scenario, self.era, &broker.name));
+        eras.min_by_key(|era| era.release).filter(|_| !has_quorum(self.scenario, self.era))
+    }
+
+    fn build(
+        self,
+        node: &str,
+        Deployment { era, settings, .. }: &Deployment,
+    ) -> Result<NodeKind, ConfigError> {
         if let Some(client) = self.names.client(node) {
             return client_node(self.scenario, client, era, settings);
         }
@@ -159,7 +176,8 @@ impl Deployments {
                 Some(client) => client_settings(client),
                 None => of_broker(start.scenario, &era, node),
             };
-            Deployment { era, settings }
+            let protocol = start.protocol().filter(|_| start.names.client(node).is_none());
+            Deployment { era, protocol, settings }
         })
     }
 
@@ -171,7 +189,7 @@ impl Deployments {
         setting: &str,
     ) -> Option<(Release, Option<String>)> {
         let exists = self.0.get(broker).is_some() || start.names.brokers.iter().any(|it| it.name == broker);
-        let Deployment { era, settings } = exists.then(|| self.of(start, broker))?;
+        let Deployment { era, settings, .. } = exists.then(|| self.of(start, broker))?;
         Some((era.release, settings.into_iter().find(|(name, _)| name == setting).map(|(_, value)| value)))
     }
 
@@ -205,6 +223,10 @@ impl Deployments {
             new.settings.retain(|(known, _)| known != name);
             new.settings.extend(value.iter().map(|Setting(value)| (name.clone(), value.clone())));
         }
+        // The setting is accepted only with the broker's own release, which is also its default.
+        if new.protocol.is_some() && change.settings.get(PROTOCOL_VERSION).is_some() {
+            new.protocol = Some(new.era.clone());
+        }
         let built = start
             .build(node, &new)
             .map_err(|error| Refused::Setting(kind, Box::new(new.era.clone()), error))?;
@@ -218,7 +240,8 @@ impl Deployments {
             let help = "declare the new version as a second producer, and `close` the first";
             return Err(Refused::Other((path.clone(), problem.help(help))));
         }
-        let Deployment { era, settings } = new.clone();
+        let Deployment { era, protocol, settings } = new.clone();
+        let era = protocol.iter().fold(era, Era::with_protocol_of);
         self.0.insert(node.to_owned(), new);
         Ok(Deployed { era, kind: built, ignored, settings })
     }
@@ -240,10 +263,8 @@ impl Deployments {
                 "Trial does not simulate the migration to KRaft; set `controller` to `kraft` in `cluster`",
             ));
         }
-        let oldest =
-            names.brokers.iter().map(|it| of_node(start.scenario, start.era, &it.name).release).min();
+        let oldest = start.protocol().map(|era| era.release);
         if !is_client
-            && !uses_kraft
             && oldest.is_some_and(|it| new.release.is_older_than(it) && new.release.line() != it.line())
         {
             return Err(Problem::new(format!(

@@ -8,7 +8,7 @@
 //! other brokers start. In a KRaft cluster whose nodes are both brokers and controllers, that broker wins the election
 //! because its election timeout expires first.
 
-use super::deployments::{client_node, client_settings};
+use super::deployments::{Start, client_node, client_settings};
 use super::eras::{has_quorum, of_node};
 use super::names::Names;
 use super::settings::BrokerConfigs;
@@ -71,13 +71,15 @@ pub(crate) fn plan_with(scenario: &Scenario, names: &Names, era: &Era) -> Cluste
     let mut nodes = vec![node("zookeeper", NodeKind::ZooKeeper, zookeeper_starts)];
     let first = scenario.cluster.first_to_start();
     let mut configs = BrokerConfigs::default();
+    let protocol = Start { scenario, names, era }.protocol();
     for broker in &names.brokers {
         let own = of_node(scenario, era, &broker.name);
         let config = configs.of(scenario, &own, &broker.name, BrokerId(broker.id)).expect(CHECKED);
         let starts_at = if broker.name == first { CONTROLLER_STARTS } else { BROKERS_START };
         let is_combined = has_quorum && scenario.cluster.is_combined(&broker.name);
         let kind = if is_combined { NodeKind::Combined } else { NodeKind::Broker };
-        nodes.push(node(&broker.name, kind(Box::new(config)), starts_at));
+        let era = protocol.iter().fold(own, Era::with_protocol_of);
+        nodes.push(NodeSpec { name: broker.name.clone(), era, kind: kind(Box::new(config)), starts_at });
     }
     let operator = NodeId(nodes.len() as u16);
     nodes.push(node("operator", NodeKind::Operator, OTHERS_START));

@@ -1,7 +1,7 @@
 //! The errors for valid settings that would change the outcome in Kafka, and that Trial does not model.
 
 use super::broker_settings::{all_of_broker, pairs};
-use super::deployments::{Deployments, Start};
+use super::deployments::{Deployments, PROTOCOL_VERSION, Start};
 use super::eras::{has_quorum, of_node};
 use crate::language::grammar::file::Scenario;
 use crate::language::grammar::step::Step;
@@ -14,8 +14,6 @@ use crate::language::syntax::source::Path;
 use kafka::broker::ClientQuota;
 use kafka::config::{self, BrokerConfig, ConfigKind, Refusal, SettingClass};
 use kafka::era::Era;
-
-pub(super) const PROTOCOL_VERSION: &str = "inter.broker.protocol.version";
 
 /// The broker settings that Trial reads only from `cluster.settings`, and not from the entry of a single broker.
 const READ_FROM_THE_CLUSTER: [&str; 2] = ["num.partitions", "default.replication.factor"];
@@ -85,7 +83,7 @@ pub(super) fn of_protocol_versions<'a>(
     );
     let problem = Problem::new(what)
         .label("not simulated")
-        .help("two simulated brokers use the newest requests that both know, whatever the setting says")
+        .help("a broker closes the connections on which it gets requests of a newer protocol")
         .help("remove the setting, or set it only after all brokers have been upgraded");
     Some((broker, problem))
 }

@@ -5,10 +5,10 @@
 //! stored file with one must still play: the caller finds it in [`Findings`].
 
 use super::broker_settings::{all_of_broker, is_of_others, of_broker, pairs};
-use super::deployments::{Change, Deployments, Refused, Start};
+use super::deployments::{Change, Deployments, PROTOCOL_VERSION, Refused, Start};
 use super::eras::{has_quorum, of_node};
 use super::names::{ClientKind, Names};
-use super::refusals::{self, PROTOCOL_VERSION};
+use super::refusals;
 use super::threads;
 use super::valid::ValidScenario;
 use super::worlds::controller_entry;

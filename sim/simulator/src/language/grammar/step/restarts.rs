@@ -17,7 +17,8 @@ pub const WITHIN: Micros = Micros(600_000_000);
 pub struct RestartWith {
     /// The broker, controller or client, or a rack or a list of them.
     pub node: Role,
-    /// The Kafka release that the node runs from now on.
+    /// The Kafka release that the node runs from now on. With ZooKeeper, a broker keeps its
+    /// `inter.broker.protocol.version` until `settings` raises it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub release: Option<String>,
     /// The settings that change. `null` restores the default.
@@ -45,7 +46,8 @@ pub struct RollingRestart {
     /// Default: no limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub grace_period: Option<Span>,
-    /// The Kafka release that the nodes run from now on.
+    /// The Kafka release that the nodes run from now on. With ZooKeeper, a broker keeps its
+    /// `inter.broker.protocol.version` until `settings` raises it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub release: Option<String>,
     /// The settings that change. `null` restores the default.
