@@ -418,6 +418,16 @@ impl Broker {
         self.data.replicas.moves.future_log(partition)
     }
 
+    /// Returns the throttle of moves between log directories, in bytes per second.
+    pub fn move_throttle(&self) -> Option<u64> {
+        self.data.replicas.moves.throttle
+    }
+
+    /// Gives a broker that has not started the [`Broker::move_throttle`] of its previous incarnation.
+    pub fn restore_move_throttle(&mut self, rate: u64) {
+        self.data.replicas.moves.throttle = Some(rate);
+    }
+
     /// Returns the broker's group coordinator.
     pub fn groups(&self) -> &GroupCoordinator {
         &self.data.groups

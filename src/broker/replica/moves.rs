@@ -14,8 +14,8 @@
 //!
 //! A restarted broker continues with the future logs that it finds. If the target directory fails, the move ends.
 //!
-//! The throttle (`replica.alter.log.dirs.io.max.bytes.per.second`) is simplified, and does not survive a restart. After
-//! each copy, the broker waits for the copied size divided by the rate. Kafka measures the rate over several seconds.
+//! The throttle (`replica.alter.log.dirs.io.max.bytes.per.second`) is simplified. After each copy, the broker waits for
+//! the copied size divided by the rate. Kafka measures the rate over several seconds.
 
 use crate::broker::replica::partition::Partition;
 use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
@@ -39,7 +39,7 @@ const STEP: Micros = Micros::from_millis(1);
 pub(in crate::broker) struct ReplicaMoves {
     all: SortedMap<TopicPartition, ReplicaMove>,
     /// `replica.alter.log.dirs.io.max.bytes.per.second`, if it is set.
-    throttle: Option<u64>,
+    pub throttle: Option<u64>,
     /// Whether a move must wait until the KRaft cluster metadata assigns the replica to its new log directory
     /// (KIP-858).
     pub need_assignment: bool,

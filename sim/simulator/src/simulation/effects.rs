@@ -246,6 +246,9 @@ impl World {
         machine.disk.end_of_life();
         slot.status = crate::base::nodes::Status::Down;
         let ended = std::mem::replace(&mut slot.process, std::sync::Arc::clone(&machine.pristine));
+        if let Process::Broker(broker) = &*ended {
+            machine.move_throttle = broker.move_throttle();
+        }
         scratch.ended = Some((node, ended));
         // A broker with hardware limits may be busy loading its logs for minutes, but a kill ends the loading at once.
         let at =

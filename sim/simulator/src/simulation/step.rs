@@ -416,6 +416,11 @@ impl World {
         slot.status = Status::Up;
         slot.life += 1;
         slot.process = Arc::clone(&machine.pristine);
+        if let Some(rate) = machine.move_throttle
+            && let Process::Broker(broker) = Arc::make_mut(&mut slot.process)
+        {
+            broker.restore_move_throttle(rate);
+        }
         let life = slot.life;
         let id = self.begin(EventKind::Start, node, cause, life);
         self.life_event(id, node, LifeEvent::Started, None);

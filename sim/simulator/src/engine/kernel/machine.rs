@@ -20,6 +20,9 @@ use std::sync::Arc;
 pub struct Machine {
     /// The machine's simulated process, such as a broker, in its initial state. Every restart starts from a copy of it.
     pub pristine: Arc<Process>,
+    /// The throttle of a broker's moves between log directories when its process last ended. It is a dynamic setting
+    /// in Kafka, so it outlasts the process.
+    pub move_throttle: Option<u64>,
     /// The machine's disk.
     pub disk: SimDisk,
     /// The machine's wall clock.
@@ -99,6 +102,7 @@ impl Machine {
     pub fn new(process: Arc<Process>, spec: &WorldSpec) -> Machine {
         Machine {
             pristine: process,
+            move_throttle: None,
             disk: SimDisk::of(spec.disks),
             clock: WallClock::new(spec.epoch_millis),
             powered: true,
