@@ -299,10 +299,10 @@ impl PartitionLog {
         let limit = config.segment_jitter.min(config.segment_ms).millis();
         let jitter = self.lifecycle.jitter.and_then(|(_, random)| random.checked_rem(limit)).unwrap_or(0);
         let index_bytes = self.active_index_bytes();
-        if !self.active.must_roll(added, config, index_bytes, jitter, now) {
+        let Some(reason) = self.active.roll_reason(added, config, index_bytes, jitter, now) else {
             return Ok(());
-        }
-        self.lifecycle.last_roll = Some(self.active.roll_reason(added, config, index_bytes, jitter, now));
+        };
+        self.lifecycle.last_roll = Some(reason);
         // In message formats v0 and v1, the header of a compressed message does not contain its first offset. For these
         // formats, start the new segment at the log end offset, which is never above that first offset.
         let base = if first.header.magic < 2 { self.end } else { added.first_offset };

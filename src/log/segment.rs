@@ -220,29 +220,9 @@ impl Segment {
         })
     }
 
-    /// Returns whether the segment must be rolled before the append that `added` describes. Its maximum age is
-    /// reduced by `jitter` milliseconds, and each of its indexes has room for `index_bytes`.
-    pub(super) fn must_roll(
-        &self,
-        added: &Added,
-        config: &TopicConfig,
-        index_bytes: u64,
-        jitter: u64,
-        now: Time,
-    ) -> bool {
-        let max_age = config.max_segment_age().millis() as i64 - jitter as i64;
-        // Kafka's size check is `size > segment.bytes - messagesSize`. It is written as an addition here, because
-        // subtracting unsigned numbers could underflow.
-        self.size + added.size > config.segment_bytes
-            || (self.size > 0 && self.age(added.largest_timestamp.timestamp, now) > max_age)
-            || self.offset_index.is_full(index_bytes)
-            || self.time_index.is_full(index_bytes)
-            || LogCheck::OffsetOverflow.decides(!self.fits(added.last_offset))
-    }
-
-    /// Returns why the segment must be rolled before an append: the first reason, if several apply. Call it only if
-    /// [`Segment::must_roll`] returned true.
-    #[cold]
+    /// Returns why the segment must be rolled before the append that `added` describes, if it must: the first reason
+    /// that applies. Its maximum age is reduced by `jitter` milliseconds, and each index has room for `index_bytes`.
+    #[inline]
     pub(super) fn roll_reason(
         &self,
         added: &Added,
@@ -250,18 +230,21 @@ impl Segment {
         index_bytes: u64,
         jitter: u64,
         now: Time,
-    ) -> RollReason {
+    ) -> Option<RollReason> {
         let limit = config.max_segment_age();
-        let age = self.age(added.largest_timestamp.timestamp, now);
+        let max_age = limit.millis() as i64 - jitter as i64;
+        // Kafka's size check is `size > segment.bytes - messagesSize`. It is written as an addition here, because
+        // subtracting unsigned numbers could underflow.
         if self.size + added.size > config.segment_bytes {
-            RollReason::Size(config.segment_bytes)
-        } else if self.size > 0 && age > limit.millis() as i64 - jitter as i64 {
+            Some(RollReason::Size(config.segment_bytes))
+        } else if self.size > 0 && self.age(added.largest_timestamp.timestamp, now) > max_age {
             let setting = if limit < config.segment_ms { "max.compaction.lag.ms" } else { "segment.ms" };
-            RollReason::Age { setting, limit, jitter: Micros::from_millis(jitter as i64) }
-        } else if self.fits(added.last_offset) {
-            RollReason::FullIndex(index_bytes)
+            Some(RollReason::Age { setting, limit, jitter: Micros::from_millis(jitter as i64) })
+        } else if self.offset_index.is_full(index_bytes) || self.time_index.is_full(index_bytes) {
+            Some(RollReason::FullIndex(index_bytes))
         } else {
-            RollReason::OffsetOverflow
+            let overflows = LogCheck::OffsetOverflow.decides(!self.fits(added.last_offset));
+            overflows.then_some(RollReason::OffsetOverflow)
         }
     }
 
