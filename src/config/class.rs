@@ -147,7 +147,7 @@ fn of_unlisted(kind: ConfigKind, era: &Era, name: &str, value: &str) -> SettingC
         false => refused(group.reason, instead),
     };
     if *group == PROTOCOL_VERSION {
-        let instead = "remove the setting. For an older protocol, run the brokers in that release";
+        let instead = "remove the setting. For an older protocol, start the brokers in that release";
         harmless_if(line_of(value) == release.line(), "it is the broker's own release", instead.to_owned())
     } else if *group == MESSAGE_FORMAT {
         let instead = "remove the setting. For message format v1, run the brokers in release 0.10.2";
@@ -214,6 +214,12 @@ mod tests {
             (Broker, "4.4", "socket.request.max.bytes=1000", "refused"),
             (Broker, "4.4", "log.cleaner.io.max.bytes.per.second=1.7976931348623157e308", "harmless"),
             (Broker, "4.4", "log.cleaner.io.max.bytes.per.second=1000", "refused"),
+            (Broker, "4.4", "metadata.log.segment.bytes=1073741824", "harmless"),
+            (Broker, "4.4", "metadata.log.segment.bytes=8388608", "refused"),
+            (Broker, "4.4", "internal.metadata.log.segment.bytes=1000", "refused"),
+            (Broker, "1.1", "transaction.state.log.load.buffer.size=100", "refused"),
+            (Broker, "4.4", "offsets.topic.compression.codec=0", "harmless"),
+            (Broker, "4.4", "offsets.topic.compression.codec=1", "refused"),
             (Broker, "4.4", "authorizer.class.name=", "modelled"),
             (Broker, "4.4", "authorizer.class.name=com.example.Own", "refused"),
             (Broker, "3.9", "group.coordinator.rebalance.protocols=classic,consumer", "refused"),

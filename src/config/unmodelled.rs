@@ -123,7 +123,6 @@ pub const HARMLESS: &[SettingGroup] = &[
             "share.coordinator.load.buffer.size",
             "share.coordinator.threads",
             "share.fetch.purgatory.purge.interval.requests",
-            "transaction.state.log.load.buffer.size",
         ],
     },
     SettingGroup {
@@ -133,11 +132,8 @@ pub const HARMLESS: &[SettingGroup] = &[
             "compression.lz4.level",
             "compression.zstd.level",
             "internal.metadata.delete.delay.millis",
-            "internal.metadata.log.segment.bytes",
             "log.preallocate",
-            "metadata.log.segment.bytes",
             "metadata.log.segment.min.bytes",
-            "offsets.topic.compression.codec",
             "preallocate",
             "share.coordinator.state.topic.compression.codec",
         ],
@@ -193,7 +189,7 @@ pub(super) const MESSAGE_FORMAT: SettingGroup = SettingGroup {
 };
 
 pub(super) const PROTOCOL_VERSION: SettingGroup = SettingGroup {
-    reason: "a simulated broker has the protocol and the features of its own release",
+    reason: "a simulated broker has the protocol of its own release, or keeps the one from before an upgrade",
     names: &["inter.broker.protocol.version"],
 };
 
@@ -220,7 +216,9 @@ pub(super) const DISTANT_LIMITS: SettingGroup = SettingGroup {
     names: &[
         "controller.quorum.fetch.max.bytes",
         "internal.metadata.max.fetch.size.in.bytes",
+        "metadata.log.segment.bytes",
         "socket.request.max.bytes",
+        "transaction.state.log.load.buffer.size",
         "zookeeper.max.in.flight.requests",
     ],
 };
@@ -259,11 +257,13 @@ pub(super) const ONLY_DEFAULT: SettingGroup = SettingGroup {
         "group.share.assignor.offload.enable",
         "internal.auto.downgrade.txn.commit",
         "internal.leave.group.on.close",
+        "internal.metadata.log.segment.bytes",
         "internal.throw.on.fetch.stable.offset.unsupported",
         "log.message.downconversion.enable",
         "message.downconversion.enable",
         "metadata.fetch.timeout.ms",
         "offsets.commit.required.acks",
+        "offsets.topic.compression.codec",
         "partitioner.availability.timeout.ms",
         "partitioner.rack.aware",
         "socket.connection.setup.timeout.max.ms",
