@@ -4,7 +4,7 @@ use super::out::Out;
 use super::outcome::CommandOutcome;
 use crate::output::reference::{self, conditions, settings, verbs};
 use clap::{Args, Command};
-use kafka::config::{ConfigKind, Definition};
+use kafka::config::{ConfigKind, Definition, HARMLESS, REFUSED};
 use simulator::language::syntax::problem::{Problem, either};
 
 /// The topics that list what a scenario file can contain.
@@ -65,7 +65,7 @@ fn of_word(
     }
     let commands: Vec<&str> = parser.get_subcommands().map(Command::get_name).collect();
     if let Some(word) = what.filter(|word| !commands.contains(word)) {
-        let text = reference::of_word(word).or_else(|| without_effect(word));
+        let text = reference::of_word(word).or_else(|| of_unmodelled_setting(word));
         out.text(&text.ok_or_else(|| unknown(word, &commands))?);
         return Ok(CommandOutcome::AsExpected);
     }
@@ -82,9 +82,12 @@ fn of_word(
 }
 
 /// Returns the help for a Kafka setting that the reference omits, or `None` if Kafka has no such setting.
-fn without_effect(name: &str) -> Option<String> {
-    let is_setting = ConfigKind::ALL.into_iter().any(|kind| Definition::find(kind, name).is_some());
-    is_setting.then(|| format!("{name} is a Kafka setting that has no effect on a scenario.\n"))
+fn of_unmodelled_setting(name: &str) -> Option<String> {
+    let kind = ConfigKind::ALL.into_iter().find(|kind| Definition::find(*kind, name).is_some())?;
+    let (class, group) = [("is harmless", HARMLESS), ("is refused unless it changes nothing", REFUSED)]
+        .into_iter()
+        .find_map(|(class, groups)| Some((class, groups.iter().find(|group| group.has(kind, name))?)))?;
+    Some(format!("The Kafka setting {name} {class}:\n{}.\n", group.reason))
 }
 
 /// Returns the error for a word that has no help.

@@ -102,3 +102,10 @@ fn the_command_line_cannot_give_a_refused_setting() {
     let ran = folder.trial("run s.json --set log.message.format.version=0.10.2");
     ran.says(2, &["does not simulate `log.message.format.version=0.10.2`", "remove the setting"]);
 }
+
+#[test]
+fn the_help_tells_a_refused_setting_from_a_harmless_one() {
+    let folder = Folder::with(&[]);
+    folder.trial("help group.max.size").says(0, &["is refused", "does not enforce this limit"]);
+    folder.trial("help ssl.keystore.password").says(0, &["is harmless"]);
+}
