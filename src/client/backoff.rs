@@ -32,13 +32,14 @@ impl ExponentialBackoff {
         Micros(doubled.0 - fifth + jitter).min(self.longest)
     }
 
-    /// Returns the wait of a thread that draws the back-off again whenever it wakes up, and sleeps on if the new one is
-    /// longer (`timeToAllowUpdate`).
-    ///
-    /// Such a wait mostly reaches the maximum. So it seldom ends before a reconnect back-off with the same maximum, and
-    /// a client that has lost all brokers rebootstraps only after a random number of rounds.
-    pub(super) fn redrawn_wait(&self, failures: u32, entropy: &mut dyn Entropy) -> Micros {
-        let mut waited = self.wait(failures, entropy);
+    /// Returns the whole wait of a thread that has `waited` so far. It draws the back-off again whenever it wakes up,
+    /// and sleeps on if the new one is longer.
+    pub(super) fn redrawn_wait(
+        &self,
+        failures: u32,
+        mut waited: Micros,
+        entropy: &mut dyn Entropy,
+    ) -> Micros {
         loop {
             let redrawn = self.wait(failures, entropy);
             if redrawn <= waited {
@@ -72,9 +73,11 @@ mod tests {
     #[test]
     fn a_redrawn_wait_ends_at_the_first_draw_that_is_not_longer() {
         let backoff = ExponentialBackoff::new(Micros(100_000), Micros(1_000_000));
-        let wait = |draws: Vec<u64>| backoff.redrawn_wait(0, &mut Listed(draws.into_iter()));
-        assert_eq!(wait(vec![5_000, 1_000]), Micros(85_000));
-        assert_eq!(wait(vec![5_000, 9_000, 30_000, 2_000]), Micros(110_000));
+        let wait =
+            |waited, draws: Vec<u64>| backoff.redrawn_wait(0, Micros(waited), &mut Listed(draws.into_iter()));
+        assert_eq!(wait(0, vec![5_000, 1_000]), Micros(85_000));
+        assert_eq!(wait(0, vec![5_000, 9_000, 30_000, 2_000]), Micros(110_000));
+        assert_eq!(wait(90_000, vec![5_000]), Micros(90_000));
     }
 
     #[test]

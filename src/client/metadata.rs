@@ -123,6 +123,8 @@ pub struct Metadata {
     expires_at: Time,
     /// The number of failed updates since the last successful one.
     failures: u32,
+    /// The time of the last of those failures.
+    failed_at: Time,
     /// A counter that increases whenever the metadata is replaced.
     version: u64,
     /// The client's next metadata expires this much earlier than `metadata.max.age.ms`. The simulator shortens that
@@ -171,6 +173,7 @@ impl Metadata {
             not_before: Time::ZERO,
             expires_at: Time::NEVER,
             failures: 0,
+            failed_at: Time::ZERO,
             version: 0,
             ahead: Micros::ZERO,
         }
@@ -473,10 +476,23 @@ impl Metadata {
 
     /// Records a failed metadata update and starts the back-off (`failedUpdate`).
     pub fn failed(&mut self, env: &mut Env<'_>) {
-        self.not_before = env.now + self.back_off.redrawn_wait(self.failures, env.entropy);
         self.failures += 1;
+        self.failed_at = env.now;
         self.new_topics = false;
         self.requested = true;
+        self.draw_back_off(env);
+    }
+
+    /// Draws the back-off after a failed update again, as Kafka does whenever it reads it (`timeToAllowUpdate`).
+    ///
+    /// So an update can fall due just after a disconnect that did not count as a failure. That is how a client finds
+    /// all its brokers in their reconnect back-off, and rebootstraps, after a random number of rounds.
+    pub(super) fn draw_back_off(&mut self, env: &mut Env<'_>) {
+        if let Some(earlier_failures) = self.failures.checked_sub(1) {
+            let waited = env.now.since(self.failed_at);
+            self.not_before =
+                self.failed_at + self.back_off.redrawn_wait(earlier_failures, waited, env.entropy);
+        }
     }
 
     /// Updates the cached metadata from a Metadata response of API version `version`.

@@ -567,9 +567,13 @@ impl NetworkClient {
             self.metadata_call = None;
         }
         // A disconnect while an update is due counts as a failed update (`handleServerDisconnect`).
+        self.metadata.draw_back_off(env);
         let is_due = self.metadata_call.is_none() && self.metadata.due_at() <= env.now;
         if (metadata_lost || is_due) && self.era.rules.lost_metadata.backs_off() {
             self.metadata.failed(env);
+        } else {
+            // The next poll reads the back-off once more.
+            self.metadata.draw_back_off(env);
         }
         self.metadata.request_update();
         if loss != Loss::ByPeer {
