@@ -234,7 +234,7 @@ fn help_finds_a_step_a_condition_or_a_setting() {
         ("linger", 0, &["linger.ms 0"]),
         ("also_check", 0, &["Keys of a scenario file"]),
         ("disk", 0, &["Usage: trial disk", "Steps", "The machines of brokers"]),
-        ("ssl.keystore.location", 0, &["has no effect"]),
+        ("ssl.keystore.location", 0, &["is harmless"]),
         ("min.insync.replica", 2, &["did you mean `min.insync.replicas`?"]),
         ("crash", 2, &["did you mean `kill` or `power_off`?"]),
     ] {
