@@ -235,6 +235,24 @@ fn a_partition_without_an_offset_stops_all_partitions_until_a_seek() {
 }
 
 #[test]
+fn a_seek_restarts_an_ended_application_only_if_that_assigns_its_partitions() {
+    let run = |mut consumer: Value, reads: Value| {
+        consumer["auto.offset.reset"] = "none".into();
+        let steps = json!([
+            produce("t-0", "m1"), reads, { "run_for": "3s" }, { "expect": { "not": { "read": "m1" } } },
+            { "seek": { "by": "consumer-1", "of": "t-0", "to": 0 } }, { "run_until": { "read": "m1" } },
+        ]);
+        folder("4.4", cluster(consumer), steps).trial("run s.json --zoom story")
+    };
+    let assigns = json!({ "consume": { "by": "consumer-1", "from": "t-0" } });
+    for consumer in [json!({}), json!({ "group.id": "g" })] {
+        run(consumer, assigns.clone()).says(0, &["consumer-1 starts again, and seeks"]);
+    }
+    let subscribes = json!({ "subscribe": { "by": "consumer-1", "to": "t" } });
+    run(json!({ "group.id": "g" }), subscribes).says(2, &["owns no partition", "poll-again"]);
+}
+
+#[test]
 fn poll_throws_for_an_error_that_the_consumer_does_not_retry() {
     let cases = [
         ("FindCoordinator", "UNKNOWN_SERVER_ERROR", true),

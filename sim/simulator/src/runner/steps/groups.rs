@@ -7,12 +7,15 @@ use crate::language::grammar::groups::{in_words, processing};
 use crate::language::grammar::step::groups::{PartitionsOf, Process, Seek, Subscribe};
 use crate::language::grammar::step::verb;
 use crate::language::grammar::words::{Many, Partition};
+use crate::language::syntax::problem::Problem;
+use crate::language::syntax::source::Path;
 use crate::runner::transforms::to_topics;
 use crate::runner::{At, EffectTracker, Needs, Runner, Stop};
 use crate::story::entry::Voice;
 use crate::story::group_lines::thread;
 use kafka::collections::{Collect, SortedSet};
 use kafka::command::{MemberCommand, NodeCommand};
+use kafka::consumer::Consumer;
 use kafka::consumer::application::Processing;
 use kafka::ids::NodeId;
 
@@ -256,13 +259,38 @@ impl Act<Seek> for verb::Seek {
     fn act(seek: &Seek, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let nodes = run.running(std::slice::from_ref(&seek.by), &at.argument)?;
         let (consumer, position, partition) = (&seek.by, describe_start(seek.to.0), &seek.of);
-        run.heading(&format!("{consumer} seeks to {position} in {partition}"));
+        if run.consumer(nodes[0]).is_some_and(Consumer::has_ended_by_exception) {
+            run.heading(&format!("{consumer} starts again, and seeks to {position} in {partition}"));
+            run.restart_for_seek(nodes[0], &at.argument)?;
+        } else {
+            run.heading(&format!("{consumer} seeks to {position} in {partition}"));
+        }
         run.world.submit(nodes[0], NodeCommand::Seek(seek.of.0, seek.to.0));
         Ok(())
     }
 
     fn needs(seek: &Seek, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
         run.world.nodes.find(&seek.by).map(Needs::Process)
+    }
+}
+
+impl Runner<'_> {
+    /// Starts an application that an exception has ended, with the partitions that it had assigned.
+    fn restart_for_seek(&mut self, node: NodeId, path: &Path) -> Result<(), Stop> {
+        let Some(assignment) = self.applications.assigned.get(&node).cloned() else {
+            let name = self.world.nodes.name(node);
+            let problem =
+                Problem::new(format!("an exception has ended {name}, so it owns no partition to seek in"));
+            let help = "set its `after_exception` to `poll-again` in an earlier `application` step";
+            return Err(Stop::Bad((path.clone(), problem.help(help))));
+        };
+        self.end_closed_consumer(node, path)?;
+        self.start_again(node);
+        // A new process without a group would read only what its entry in `clients` says.
+        if self.applications.assigned.get(&node) != Some(&assignment) {
+            self.assign(node, assignment);
+        }
+        Ok(())
     }
 }
 
