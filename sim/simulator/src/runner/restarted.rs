@@ -31,6 +31,8 @@ pub(super) struct Restarts {
     closed: SortedMap<NodeId, Reading>,
     /// The consumers that read again only because of a restart. A step may still repeat their subscription.
     pub reopened: SortedSet<NodeId>,
+    /// The assignment of a process that a `seek` starts. It has the new position before its first `poll`.
+    pub after_seek: SortedMap<NodeId, Vec<(TopicPartition, StartAt)>>,
     /// The consumers that an exception restarts, each with the time of its restart while it is down.
     pub supervised: SortedMap<NodeId, Option<Time>>,
 }
@@ -104,6 +106,9 @@ impl Runner<'_> {
 
     /// Makes the new process of a consumer read.
     pub(super) fn read_after_restart(&mut self, node: NodeId) {
+        if let Some(assignment) = self.applications.restarts.after_seek.remove(&node) {
+            return self.world.submit(node, NodeCommand::Assign(assignment));
+        }
         let ready = self.ready;
         let spec = ready.names.client(self.world.nodes.name(node)).map(|client| &client.spec);
         let all = &mut self.applications;

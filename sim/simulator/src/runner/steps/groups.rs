@@ -261,10 +261,9 @@ impl Act<Seek> for verb::Seek {
         let (consumer, position, partition) = (&seek.by, describe_start(seek.to.0), &seek.of);
         if run.consumer(nodes[0]).is_some_and(Consumer::has_ended_by_exception) {
             run.heading(&format!("{consumer} starts again, and seeks to {position} in {partition}"));
-            run.restart_for_seek(nodes[0], &at.argument)?;
-        } else {
-            run.heading(&format!("{consumer} seeks to {position} in {partition}"));
+            return run.restart_for_seek(nodes[0], seek, &at.argument);
         }
+        run.heading(&format!("{consumer} seeks to {position} in {partition}"));
         run.world.submit(nodes[0], NodeCommand::Seek(seek.of.0, seek.to.0));
         Ok(())
     }
@@ -276,8 +275,8 @@ impl Act<Seek> for verb::Seek {
 
 impl Runner<'_> {
     /// Starts an application that an exception has ended, with the partitions that it had assigned.
-    fn restart_for_seek(&mut self, node: NodeId, path: &Path) -> Result<(), Stop> {
-        let Some(assignment) = self.applications.assigned.get(&node).cloned() else {
+    fn restart_for_seek(&mut self, node: NodeId, seek: &Seek, path: &Path) -> Result<(), Stop> {
+        let Some(mut assignment) = self.applications.assigned.get(&node).cloned() else {
             let name = self.world.nodes.name(node);
             let problem =
                 Problem::new(format!("an exception has ended {name}, so it owns no partition to seek in"));
@@ -285,11 +284,11 @@ impl Runner<'_> {
             return Err(Stop::Bad((path.clone(), problem.help(help))));
         };
         self.end_closed_consumer(node, path)?;
-        self.start_again(node);
-        // A new process without a group would read only what its entry in `clients` says.
-        if self.applications.assigned.get(&node) != Some(&assignment) {
-            self.assign(node, assignment);
+        if let Some((_, start)) = assignment.iter_mut().find(|(partition, _)| *partition == seek.of.0) {
+            *start = seek.to.0;
         }
+        self.applications.restarts.after_seek.insert(node, assignment);
+        self.start_again(node);
         Ok(())
     }
 }
