@@ -65,3 +65,14 @@ pub enum Direction {
     /// events.
     Backward = 1,
 }
+
+impl Direction {
+    /// Returns the other direction.
+    #[must_use]
+    pub fn opposite(self) -> Direction {
+        match self {
+            Direction::Forward => Direction::Backward,
+            Direction::Backward => Direction::Forward,
+        }
+    }
+}

@@ -121,6 +121,13 @@ impl World {
             Pending::Start(node) => {
                 (self.nodes.slot(node).life == 0).then(|| self.start_process(node, cause))
             }
+            Pending::Retransmission(id, direction) => {
+                let Kernel { network, scheduler, machines, .. } = &mut self.kernel;
+                let receiver = network.connections.get(id)?.ends(direction).1;
+                let has_power = machines[usize::from(receiver.0)].powered;
+                network.retransmit(scheduler, (id, direction), has_power, self.nodes.now);
+                None
+            }
             Pending::ConnectTimeOut(id) => {
                 let now = self.nodes.now;
                 if !self.kernel.network.time_out(&mut self.kernel.scheduler, id, now) {

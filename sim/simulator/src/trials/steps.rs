@@ -117,7 +117,7 @@ pub(super) fn restore_link_speed(from: Vec<Role>, to: Vec<Role>) -> Step {
 pub(super) fn slow_link(from: Vec<Role>, to: Vec<Role>, latency: u64, jitter: Option<u64>) -> SlowLink {
     let latency = Some(Span(millis(latency)));
     let jitter = jitter.map(|jitter| Span(millis(jitter)));
-    SlowLink { from: Many(from), to: Many(to), latency, jitter, bandwidth: None, one_way: false }
+    SlowLink { from: Many(from), to: Many(to), latency, jitter, bandwidth: None, loss: None, one_way: false }
 }
 
 pub(super) fn heal_links(from: Vec<Role>, to: Vec<Role>) -> Step {

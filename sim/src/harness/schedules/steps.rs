@@ -49,7 +49,8 @@ pub enum Direction {
 /// Returns the steps that cut a link, and heal it after `span`.
 pub fn cut(link: Link, direction: Direction, span: Micros) -> Vec<Step> {
     let Link { from, to } = link.clone();
-    vec![Step::Cut(Cut { from, to, one_way: direction == Direction::OneWay }), wait(span), Step::Heal(link)]
+    let cut = Cut { one_way: direction == Direction::OneWay, ..Cut::between(from, to) };
+    vec![Step::Cut(cut), wait(span), Step::Heal(link)]
 }
 
 /// Selects all requests of one API from one node.

@@ -209,7 +209,7 @@ impl Cluster<'_> {
     /// Cuts the network between two nodes, in both directions.
     #[track_caller]
     pub fn cut(&mut self, node: impl Display, other: impl Display) {
-        let cut = Cut { from: self.nodes_called(node), to: self.nodes_called(other), one_way: false };
+        let cut = Cut::between(self.nodes_called(node), self.nodes_called(other));
         self.execute(Step::Cut(cut));
     }
 
@@ -224,7 +224,7 @@ impl Cluster<'_> {
     #[track_caller]
     pub fn isolate(&mut self, node: impl Display) {
         let Link { from, to } = self.links_of(&node.to_string());
-        self.execute(Step::Cut(Cut { from, to, one_way: false }));
+        self.execute(Step::Cut(Cut::between(from, to)));
     }
 
     /// Ends all cuts between a node and the others.

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | 2 | a `drop` step breaks the connection, which only went silent before |
 //! | 3 | clients create missing topics, and from Kafka 2.4 on `reassign` uses the admin API with ZooKeeper too |
+//! | 4 | TCP retransmits across a `cut`, which held the data like a proxy before |
 
 use kafka::rules::Rule;
 use kafka::rules::controller::reassignment_tool::ReassignmentTool;
@@ -21,6 +22,7 @@ const LONGEST_SPAN_OF_FORMAT_1: Micros = Micros(24 * 3600 * 1_000_000);
 pub(super) struct Additions {
     pub(super) stops_topic_creation: bool,
     pub(super) reassignment_tool: Option<ReassignmentTool>,
+    pub(super) has_proxy: bool,
 }
 
 /// Gives a scenario the meaning that it has in the format `number`.
@@ -41,6 +43,17 @@ pub(super) fn convert(scenario: &mut Scenario, number: u64) -> Additions {
             scenario.rules.put(ReassignmentTool::NAME, tool.to_string());
             added.reassignment_tool = Some(tool);
         }
+    }
+    if number < 4 {
+        each_step(&mut scenario.steps, &mut |step| {
+            if let Step::Cut(cut) = step
+                && cut.answer.is_none()
+                && !cut.proxy
+            {
+                cut.proxy = true;
+                added.has_proxy = true;
+            }
+        });
     }
     added
 }

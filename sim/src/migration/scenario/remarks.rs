@@ -20,6 +20,9 @@ pub(super) fn on_additions(file_name: &str, number: u64, added: &Additions) -> O
         let rule = format!("{}={tool}", ReassignmentTool::NAME);
         effects.push(format!("a reassignment with ZooKeeper writes the znode (the rule {rule})"));
     }
+    if added.has_proxy {
+        effects.push("a `cut` holds the data until the `heal` (`\"proxy\": true`)".to_owned());
+    }
     if effects.is_empty() {
         return None;
     }
@@ -44,6 +47,11 @@ pub(super) fn on_missing_number(scenario: &Scenario) -> Option<String> {
     if leaves_reassignment_tool_open(scenario) && has_both_reassignment_tools(scenario) {
         old_meanings
             .push("With `\"format\": 2`, a reassignment with ZooKeeper writes the znode in every release.");
+    }
+    if has_step(&scenario.steps, |step| matches!(step, Step::Cut(cut) if cut.answer.is_none() && !cut.proxy))
+    {
+        old_meanings
+            .push("With `\"format\": 3`, a `cut` holds the data, and the `heal` passes it on at once.");
     }
     if old_meanings.is_empty() {
         return None;

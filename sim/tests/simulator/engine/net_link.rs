@@ -3,6 +3,7 @@
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::time::{Micros, Time};
 use simulator::base::spec::NetworkSpec;
+use simulator::engine::net::link::{Cut, CutKind};
 use simulator::engine::net::link::{Links, transmission};
 
 const A: NodeId = NodeId(0);
@@ -62,18 +63,18 @@ fn a_watch_ends_with_the_first_thing_that_is_sent() {
 #[test]
 fn a_cut_has_directions() {
     let mut links = Links::new(2, &NetworkSpec::default());
-    links.cut(A, B, false);
+    links.cut(A, B, Cut { kind: CutKind::Proxy, is_both_ways: false });
     assert_eq!((links.is_cut(A, B), links.is_cut(B, A)), (true, false));
     links.heal(A, B);
     assert_eq!((links.is_cut(A, B), links.is_cut(B, A)), (false, false));
-    links.cut(A, B, true);
+    links.cut(A, B, Cut { kind: CutKind::Proxy, is_both_ways: true });
     assert_eq!((links.is_cut(A, B), links.is_cut(B, A)), (true, true));
     links.heal(B, A);
     assert_eq!((links.is_cut(A, B), links.is_cut(B, A)), (false, false));
-    links.cut(A, B, false);
-    links.cut(B, A, false);
+    links.cut(A, B, Cut { kind: CutKind::Proxy, is_both_ways: false });
+    links.cut(B, A, Cut { kind: CutKind::Proxy, is_both_ways: false });
     links.heal(B, A);
     assert_eq!((links.is_cut(A, B), links.is_cut(B, A)), (true, false), "each direction was cut separately");
-    links.cut(A, A, true);
+    links.cut(A, A, Cut { kind: CutKind::Proxy, is_both_ways: true });
     assert!(!links.is_cut(A, A));
 }

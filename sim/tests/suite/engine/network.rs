@@ -7,6 +7,7 @@ use kafka::messages::ApiKey;
 use kafka::time::Micros;
 use simulator::base::facts::{MessageFate, MessageMatch, Side, Survives};
 use simulator::base::spec::NetworkSpec;
+use simulator::engine::net::link::{Cut, CutKind};
 use simulator::simulation::World;
 
 /// Returns a simulation in which node 1 has an open connection (channel `data`) to node 2.
@@ -273,7 +274,7 @@ fn a_process_that_exits_breaks_its_connections() {
 #[test]
 fn messages_sent_into_a_cut_arrive_in_order_after_it_heals() {
     let mut world = connected(3);
-    world.cut(NodeId(1), NodeId(2), false);
+    world.cut(NodeId(1), NodeId(2), Cut { kind: CutKind::Proxy, is_both_ways: false });
     for name in ["a", "b", "c"] {
         order(&mut world, 1, &format!("send 2 data {name}"));
     }
@@ -291,7 +292,7 @@ fn messages_sent_into_a_cut_arrive_in_order_after_it_heals() {
 #[test]
 fn a_cut_may_have_one_direction() {
     let mut world = connected(0);
-    world.cut(NodeId(2), NodeId(1), false);
+    world.cut(NodeId(2), NodeId(1), Cut { kind: CutKind::Proxy, is_both_ways: false });
     order(&mut world, 1, "send 2 data a");
     pass(&mut world, 100_000);
     assert_eq!((log(&world, 2), log(&world, 1).len()), (vec!["request a from 1"], 1));
@@ -307,7 +308,7 @@ fn a_cut_may_have_one_direction() {
 #[test]
 fn a_cut_hides_a_killed_peer_until_it_heals() {
     let mut world = connected(0);
-    world.cut(NodeId(1), NodeId(2), true);
+    world.cut(NodeId(1), NodeId(2), Cut { kind: CutKind::Proxy, is_both_ways: true });
     world.kill(NodeId(2));
     pass(&mut world, 30_000_000);
     assert_eq!(log(&world, 1).len(), 1);
@@ -319,7 +320,7 @@ fn a_cut_hides_a_killed_peer_until_it_heals() {
 #[test]
 fn a_connection_attempt_into_a_cut_fails_late_or_succeeds_when_it_heals() {
     let mut world = world(3, 0);
-    world.cut(NodeId(2), NodeId(1), false);
+    world.cut(NodeId(2), NodeId(1), Cut { kind: CutKind::Proxy, is_both_ways: false });
     order(&mut world, 1, "connect 2 data");
     order(&mut world, 1, "connect 2 1");
     let mut healed = world.clone();

@@ -11,6 +11,7 @@
 //! notified, the process keeps sending as if the connection were open. The field `broken` says whether the machine
 //! already knows that the connection has ended.
 
+use super::retransmission::{Retransmission, Segment};
 use crate::base::facts::{EventId, MessageRuleId};
 use crate::engine::packet::{Direction, Packet};
 use kafka::ids::{CallId, ConnectionId, NodeId};
@@ -100,6 +101,32 @@ pub struct Lane {
     /// The blocked packets, in order. Packets are blocked if an injected fault holds the first one, the link is cut, or
     /// the receiving machine is off.
     pub backlog: VecDeque<Parked>,
+    /// The state of the sending socket.
+    pub flow: Flow,
+}
+
+/// The state of the socket that sends in one direction of a connection.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
+pub enum Flow {
+    /// Everything that was sent is acknowledged.
+    #[default]
+    Open,
+    /// A segment is unacknowledged, and its timer has not expired yet. Later writes are still sent, and repair a loss.
+    Unacknowledged(Retransmission),
+    /// The timer has expired. Nothing more is sent until a retransmission is acknowledged.
+    BackingOff(Retransmission),
+    /// The kernel has dropped the socket: it got a reset, its retransmissions have failed, or the machine lost power.
+    Aborted,
+}
+
+impl Lane {
+    /// Drops the sending socket, with all that it has not delivered.
+    pub(super) fn abort(&mut self) {
+        self.flow = Flow::Aborted;
+        self.backlog.clear();
+        // A FIN was discarded too, and the machine must be able to answer the peer with RST.
+        self.finished = false;
+    }
 }
 
 /// A packet that cannot be delivered yet. Either an injected fault holds it back, or the link is cut, or the receiving
@@ -114,6 +141,13 @@ pub struct Parked {
     pub late: Micros,
     /// The id of the simulator event in which the packet was sent.
     pub cause: EventId,
+}
+
+impl Parked {
+    /// Returns a packet that no injected fault holds or delays.
+    pub(super) fn new(packet: Packet, cause: EventId) -> Parked {
+        Parked { packet, held_by: None, late: Micros::ZERO, cause }
+    }
 }
 
 impl Connection {
@@ -147,6 +181,31 @@ impl Connection {
     /// Returns the state of one direction of the connection.
     pub fn lane(&mut self, direction: Direction) -> &mut Lane {
         &mut self.lanes[direction as usize]
+    }
+
+    /// Returns the retransmission timer of one direction, if it runs.
+    pub fn retransmission(&self, direction: Direction) -> Option<Retransmission> {
+        match self.lanes[direction as usize].flow {
+            Flow::Unacknowledged(timer) | Flow::BackingOff(timer) => Some(timer),
+            Flow::Open | Flow::Aborted => None,
+        }
+    }
+
+    /// Returns the kind of the next segment in one direction.
+    pub(super) fn segment(&self, direction: Direction) -> Segment {
+        match self.lanes[direction as usize].backlog.front().map(|next| &next.packet) {
+            // On an established connection, `SynAck` stands for a late response to ApiVersions.
+            Some(Packet::Syn | Packet::SynAck | Packet::Refused) if !self.established => Segment::Handshake,
+            _ => Segment::Data,
+        }
+    }
+
+    /// Returns whether the socket that sends in one direction is closed.
+    pub(super) fn is_sender_closed(&self, direction: Direction) -> bool {
+        match direction {
+            Direction::Forward => self.opener_end == OpenerEnd::Closed || self.broken,
+            Direction::Backward => self.acceptor_end != AcceptorEnd::Open,
+        }
     }
 
     /// Returns whether the connection can be removed from the connection table. The client's end must be closed, and

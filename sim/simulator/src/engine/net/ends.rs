@@ -322,11 +322,11 @@ impl Network {
         machine: Machine,
         at: Time,
     ) -> Arrival {
-        let Some(connection) = self.connections.get(id) else { return Arrival::Nowhere(packet) };
+        if self.connections.get(id).is_none() {
+            return Arrival::Nowhere(packet);
+        }
         if !machine.powered {
-            let (held_by, late, cause) = (None, kafka::time::Micros::ZERO, scheduler.cause);
-            let parked = super::Parked { packet, held_by, late, cause };
-            connection.lane(direction).backlog.push_back(parked);
+            self.keep_unanswered(scheduler, (id, direction), packet, at);
             return Arrival::Waits;
         }
         match direction {

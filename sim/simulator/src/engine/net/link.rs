@@ -10,8 +10,7 @@
 //!
 //! Cutting a link blocks only the packets that are *sent* afterwards. Packets already in flight still arrive.
 //!
-//! Not simulated: packet loss, retransmission timing (blocked packets are sent as soon as the cut link is restored),
-//! and routes that share a bottleneck.
+//! Not simulated: routes that share a bottleneck.
 
 use crate::base::spec::NetworkSpec;
 use crate::engine::schedule::queue::Key;
@@ -56,14 +55,31 @@ struct Shape {
     latency: Micros,
     jitter: Micros,
     bytes_per_second: Option<u64>,
+    /// The number of packets in a million that are lost.
+    loss: u32,
     cut: Option<Cut>,
 }
 
-/// How a network link was cut: in one direction only, or in both directions together.
-#[derive(Copy, Clone, PartialEq, Eq)]
-enum Cut {
-    OneWay,
-    BothWays,
+/// How a network link was cut.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Cut {
+    /// What the link does with a packet.
+    pub kind: CutKind,
+    /// Whether the opposite direction was cut together with this one.
+    pub is_both_ways: bool,
+}
+
+/// What a cut link does with a packet.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum CutKind {
+    /// It drops the packet.
+    Silent,
+    /// It answers with RST.
+    Reset,
+    /// It answers with ICMP's "unreachable".
+    Unreachable,
+    /// A proxy acknowledges the packet, and holds it until the link is healed.
+    Proxy,
 }
 
 impl Links {
@@ -73,10 +89,11 @@ impl Links {
             latency: spec.latency,
             jitter: spec.jitter,
             bytes_per_second: spec.bytes_per_second,
+            loss: 0,
             cut: None,
         };
         let loopback =
-            Shape { latency: LOOPBACK_LATENCY, jitter: Micros::ZERO, bytes_per_second: None, cut: None };
+            Shape { latency: LOOPBACK_LATENCY, jitter: Micros::ZERO, bytes_per_second: None, ..between };
         let shape = |index: usize| if index / nodes == index % nodes { loopback } else { between };
         let shapes = Arc::new((0..nodes * nodes).map(shape).collect());
         let mut links = Links { nodes, shapes, queues: Vec::new(), watched: Vec::new() };
@@ -213,8 +230,41 @@ impl Links {
     /// Returns whether the link from `from` to `to` is cut.
     #[inline]
     pub fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
-        self.shapes[self.index(from, to)].cut.is_some()
-            || self.shapes[self.index(to, from)].cut == Some(Cut::BothWays)
+        self.cut_kind(from, to).is_some()
+    }
+
+    /// Returns what the link from `from` to `to` does with a packet, if it is cut.
+    #[inline]
+    pub fn cut_kind(&self, from: NodeId, to: NodeId) -> Option<CutKind> {
+        let with_opposite = || self.shapes[self.index(to, from)].cut.filter(|cut| cut.is_both_ways);
+        self.shapes[self.index(from, to)].cut.or_else(with_opposite).map(|cut| cut.kind)
+    }
+
+    /// Returns whether a packet from `from` to `to`, or its acknowledgement, may not arrive.
+    #[inline]
+    pub(super) fn is_impaired(&self, from: NodeId, to: NodeId) -> bool {
+        let there = &self.shapes[self.index(from, to)];
+        there.cut.is_some() || there.loss > 0 || self.shapes[self.index(to, from)].cut.is_some()
+    }
+
+    /// Returns how many of a million packets from `from` to `to` are lost.
+    pub fn loss(&self, from: NodeId, to: NodeId) -> u32 {
+        self.shapes[self.index(from, to)].loss
+    }
+
+    /// Makes the link from `from` to `to` lose this many of a million packets.
+    pub fn set_loss(&mut self, from: NodeId, to: NodeId, per_million: u32) {
+        self.shape_mut(from, to).loss = per_million;
+    }
+
+    /// Returns whether any link loses a share of its packets.
+    pub fn any_loss(&self) -> bool {
+        self.shapes.iter().any(|shape| shape.loss > 0)
+    }
+
+    /// Returns the time until a packet from `from` to `to` is acknowledged, without jitter.
+    pub(super) fn round_trip(&self, from: NodeId, to: NodeId) -> Micros {
+        self.latency(from, to).0 + self.latency(to, from).0
     }
 
     /// Returns whether any link is cut.
@@ -223,9 +273,14 @@ impl Links {
     }
 
     /// Cuts one direction of a link, or both.
-    pub fn cut(&mut self, from: NodeId, to: NodeId, both: bool) {
-        if from != to {
-            self.shape_mut(from, to).cut = Some(if both { Cut::BothWays } else { Cut::OneWay });
+    pub fn cut(&mut self, from: NodeId, to: NodeId, cut: Cut) {
+        if from == to {
+            return;
+        }
+        self.shape_mut(from, to).cut = Some(cut);
+        // The newer cut decides what the opposite direction does.
+        if let Some(opposite) = self.shape_mut(to, from).cut.as_mut().filter(|_| cut.is_both_ways) {
+            opposite.kind = cut.kind;
         }
     }
 
@@ -234,7 +289,7 @@ impl Links {
     pub fn heal(&mut self, from: NodeId, to: NodeId) {
         self.shape_mut(from, to).cut = None;
         let back = self.shape_mut(to, from);
-        if back.cut == Some(Cut::BothWays) {
+        if back.cut.is_some_and(|cut| cut.is_both_ways) {
             back.cut = None;
         }
     }

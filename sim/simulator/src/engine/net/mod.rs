@@ -4,13 +4,13 @@
 //!
 //! 1. The message is sent when the sending process finishes handling its current event (`Network::transmit`).
 //! 2. An injected fault may delay, hold or drop the message. Dropping a message breaks its connection.
-//! 3. The message waits while the link is cut. It also waits behind a blocked packet that travels in the same direction
-//!    on its connection.
+//! 3. If the link is cut or loses the message, it waits for its retransmission (`blocked`). It also waits behind a
+//!    blocked packet that travels in the same direction on its connection.
 //! 4. The message waits for the link's bandwidth, then travels for the latency plus a jitter. The jitter is
 //!    pseudo-random, and depends on the link and the send time. As in TCP, a message never overtakes an earlier packet
 //!    on the same connection.
 //! 5. The message reaches the receiving machine (`Network::arrive`). If the connection is closed there, the machine
-//!    replies with RST. A machine without power does not reply, and the packet is retransmitted when power returns.
+//!    replies with RST. A machine without power does not reply, and the packet is retransmitted.
 //! 6. The server process gets one request at a time from each connection. Kafka mutes the connection until it has sent
 //!    the response.
 //!
@@ -21,13 +21,14 @@
 //! The client process is notified of a lost connection with `Work::Lost`.
 //! Requests that were already sent still arrive and are handled. Their responses are discarded.
 //!
-//! Not simulated: TCP windows, keep-alive and the retransmission limit `tcp_retries2`. That limit is 15 minutes, so
-//! Kafka's own timeouts expire first.
+//! Not simulated: TCP windows, and keep-alive, whose first probe comes after two hours.
 
+pub mod blocked;
 pub mod connection;
 pub mod ends;
 pub(crate) mod idle;
 pub mod link;
+pub mod retransmission;
 pub mod rules;
 mod speed_changes;
 
@@ -37,25 +38,22 @@ use crate::base::facts::MessageRuleId;
 use crate::base::spec::NetworkSpec;
 use crate::base::tracing_log;
 use crate::engine::packet::{Direction, Packet};
-use connection::{Connection, Connections, Parked};
+use connection::{Connection, Connections, Flow, Parked};
 use kafka::collections::SortedSet;
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::node::Channel;
 use kafka::time::{Micros, Time};
-use link::Links;
+use link::{Cut, Links};
 use rules::{MessageRules, Verdict};
 
 pub(crate) use ends::Arrival;
 pub use ends::{Loss, Replied};
+pub use retransmission::SYSTEM_CONNECT_TIMEOUT;
 
 /// The simulator's connect timeout for brokers and tools of all releases. The value is the default of
 /// `socket.connection.setup.timeout.ms` (KIP-601, added in 2.7). Real releases before 2.7 waited for the operating
 /// system's timeout, up to 127 s on Linux, unless a request timed out first.
 pub const CONNECTION_SETUP_TIMEOUT: Micros = Micros(10_000_000);
-
-/// The operating system's connect timeout, used for producers and consumers. From Kafka 2.7 on, clients have their own
-/// connect timeout, which expires earlier.
-pub const SYSTEM_CONNECT_TIMEOUT: Micros = Micros(127_000_000);
 
 /// The simulated network: its links, its connections, and the injected faults that hold, delay or drop messages.
 #[derive(Clone)]
@@ -135,56 +133,46 @@ impl Network {
             Verdict::Send | Verdict::Lose => (None, Micros::ZERO),
         };
         let parked = Parked { packet, held_by, late, cause };
-        if held_by.is_some() || !lane.backlog.is_empty() || self.links.is_cut(from, to) {
+        let is_blocked = held_by.is_some() || !lane.backlog.is_empty() || lane.flow != Flow::Open;
+        if is_blocked || self.links.is_impaired(from, to) {
             tracing::trace!(target: "trial::net", connection = id.0, ?direction, ?verdict, packet = ?parked.packet, "waits");
             lane.backlog.push_back(parked);
+            self.flush(scheduler, id, direction, at);
         } else {
             dispatch(&mut self.links, scheduler, connection, direction, parked, at);
         }
     }
 
-    /// Sends the packets that are waiting in one direction of a connection, in order, at time `at`. Sends nothing if
-    /// the network link is cut. Stops at the first packet that an injected fault still holds back.
-    fn flush(&mut self, scheduler: &mut Scheduler, id: ConnectionId, direction: Direction, at: Time) {
-        let Some(connection) = self.connections.get(id) else { return };
-        let (from, to) = connection.ends(direction);
-        if self.links.is_cut(from, to) {
-            return;
-        }
-        let lane = direction as usize;
-        while connection.lanes[lane].backlog.front().is_some_and(|parked| parked.held_by.is_none()) {
-            let parked = connection.lanes[lane]
-                .backlog
-                .pop_front()
-                .expect("the queue of blocked packets is not empty");
-            dispatch(&mut self.links, scheduler, connection, direction, parked, at);
-        }
+    /// Restores a network link that was cut. A proxy passes on what it has held, and TCP waits for its timers.
+    pub(crate) fn heal(&mut self, scheduler: &mut Scheduler, one: NodeId, other: NodeId, at: Time) {
+        self.links.heal(one, other);
+        self.empty_proxies(scheduler, one, other, at);
     }
 
-    /// Sends the packets that were waiting because of a network fault or a power failure, unless they are still
-    /// blocked. Checks only the connections for which `wanted(sender, receiver)` returns true. Returns whether it has
-    /// sent any.
-    fn flush_all(&mut self, scheduler: &mut Scheduler, at: Time, wanted: impl Fn(NodeId, NodeId) -> bool) {
+    /// Cuts one direction of a link, or both.
+    pub(crate) fn cut(
+        &mut self,
+        scheduler: &mut Scheduler,
+        (from, to): (NodeId, NodeId),
+        cut: Cut,
+        at: Time,
+    ) {
+        self.links.cut(from, to, cut);
+        self.empty_proxies(scheduler, from, to, at);
+    }
+
+    /// Sends the packets between two nodes that wait without a timer, unless a proxy still holds them.
+    fn empty_proxies(&mut self, scheduler: &mut Scheduler, one: NodeId, other: NodeId, at: Time) {
         for direction in [Direction::Forward, Direction::Backward] {
             let waits = |connection: &Connection| {
-                let (from, to) = connection.ends(direction);
-                !connection.lanes[direction as usize].backlog.is_empty() && wanted(from, to)
+                let lane = &connection.lanes[direction as usize];
+                let is_between = [(one, other), (other, one)].contains(&connection.ends(direction));
+                is_between && lane.flow == Flow::Open && !lane.backlog.is_empty()
             };
             for id in self.connections.ids(waits) {
                 self.flush(scheduler, id, direction, at);
             }
         }
-    }
-
-    /// Restores a network link that was cut, and sends the packets that were waiting for the link.
-    pub(crate) fn heal(&mut self, scheduler: &mut Scheduler, one: NodeId, other: NodeId, at: Time) {
-        self.links.heal(one, other);
-        self.flush_all(scheduler, at, |from, to| [(one, other), (other, one)].contains(&(from, to)));
-    }
-
-    /// Retransmits the packets that peers sent to a machine while it had no power.
-    pub(crate) fn power_on(&mut self, scheduler: &mut Scheduler, node: NodeId, at: Time) {
-        self.flush_all(scheduler, at, |_, to| to == node);
     }
 
     /// Returns the sender and the receiver of each packet that an injected fault holds back.

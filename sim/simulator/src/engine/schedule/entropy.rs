@@ -37,6 +37,8 @@ pub enum Domain {
     PowerLoss = 4,
     /// The random time offset of a process's periodic task, such as a heartbeat, at the start of the scenario.
     Phase = 5,
+    /// Which packets a link loses.
+    Loss = 6,
 }
 
 /// The part of a generated record, its key or its value, that a random value is used for.

@@ -22,6 +22,8 @@ pub enum Pending {
     },
     /// The timeout of a node's attempt to open a network connection expires.
     ConnectTimeOut(ConnectionId),
+    /// The retransmission timer of one direction of a connection expires.
+    Retransmission(ConnectionId, Direction),
     /// A node starts for the first time.
     Start(NodeId),
     /// A command for a node.

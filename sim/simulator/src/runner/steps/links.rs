@@ -2,7 +2,8 @@
 
 use super::Act;
 use crate::base::nodes::{ALL_CLIENTS, CLIENT_PREFIX};
-use crate::language::grammar::step::links::{Between, Cut, DropIdle, Link, SlowLink};
+use crate::engine::net::link::{self, CutKind};
+use crate::language::grammar::step::links::{Answer, Between, Cut, DropIdle, Link, SlowLink};
 use crate::language::grammar::step::verb;
 use crate::language::grammar::words::{Many, Role};
 use crate::language::syntax::source::Path;
@@ -108,21 +109,41 @@ fn check_earlier_faults(run: &Runner<'_>, earlier: &mut EffectTracker, changing:
     });
 }
 
+impl Cut {
+    /// Returns what the cut links do with a packet.
+    pub fn kind(&self) -> CutKind {
+        match self.answer {
+            _ if self.proxy => CutKind::Proxy,
+            None | Some(Answer::Silent) => CutKind::Silent,
+            Some(Answer::Reset) => CutKind::Reset,
+            Some(Answer::Unreachable) => CutKind::Unreachable,
+        }
+    }
+}
+
 impl Act<Cut> for verb::Cut {
     fn no_effect(cut: &Cut, run: &Runner<'_>) -> Option<String> {
         let links = &run.world.kernel.network.links;
-        let is_cut = |(one, other)| links.is_cut(one, other) && (cut.one_way || links.is_cut(other, one));
+        let is_so = |one, other| links.cut_kind(one, other) == Some(cut.kind());
+        let is_cut = |(one, other)| is_so(one, other) && (cut.one_way || is_so(other, one));
         let all_cut = known_pairs(run, &cut.from, &cut.to)?.into_iter().all(is_cut);
         all_cut.then(|| "the network links in this step are already cut".to_owned())
     }
 
     fn act(cut: &Cut, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let Sides { from, to, pairs } = sides(run, &cut.from, &cut.to, at)?;
+        let how = match cut.kind() {
+            CutKind::Silent => "",
+            CutKind::Reset => ", with resets",
+            CutKind::Unreachable => ", with \"unreachable\"",
+            CutKind::Proxy => ", at a proxy",
+        };
         run.heading(&match cut.one_way {
-            true => format!("cut the link {from} → {to} in this direction only"),
-            false => format!("cut the link {from} ↮ {to}"),
+            true => format!("cut the link {from} → {to} in this direction only{how}"),
+            false => format!("cut the link {from} ↮ {to}{how}"),
         });
-        pairs.into_iter().for_each(|(one, other)| run.world.cut(one, other, !cut.one_way));
+        let cut = link::Cut { kind: cut.kind(), is_both_ways: !cut.one_way };
+        pairs.into_iter().for_each(|(one, other)| run.world.cut(one, other, cut));
         Ok(())
     }
 
@@ -193,12 +214,13 @@ impl Act<SlowLink> for verb::SlowLink {
     fn no_effect(link: &SlowLink, run: &Runner<'_>) -> Option<String> {
         let links = &run.world.kernel.network.links;
         let (latency, jitter) = (link.latency.map(|span| span.0), link.jitter.map(|span| span.0));
-        let is_so = |one, other| links.is_shaped(one, other, latency, jitter, link.bandwidth);
+        let is_so = |one, other| {
+            links.is_shaped(one, other, latency, jitter, link.bandwidth)
+                && link.loss.is_none_or(|loss| loss.0 == links.loss(one, other))
+        };
         let mut pairs = known_pairs(run, &link.from, &link.to)?.into_iter();
         let all = pairs.all(|(one, other)| is_so(one, other) && (link.one_way || is_so(other, one)));
-        all.then(|| {
-            "the network link already has the latency, jitter and bandwidth that this step sets".to_owned()
-        })
+        all.then(|| "the network link already has the values that this step sets".to_owned())
     }
 
     fn act(link: &SlowLink, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
@@ -207,13 +229,19 @@ impl Act<SlowLink> for verb::SlowLink {
         shape.extend(link.latency.map(|span| format!("latency {span}")));
         shape.extend(link.jitter.map(|span| format!("jitter {span}")));
         shape.extend(link.bandwidth.map(|bytes| format!("bandwidth {bytes} bytes per second")));
-        let latency_jitter_bandwidth = shape.join(", ");
-        run.heading(&format!("set the link {from} → {to} to {latency_jitter_bandwidth}"));
+        shape.extend(link.loss.map(|share| format!("loss {share}")));
+        run.heading(&format!("set the link {from} → {to} to {}", shape.join(", ")));
         let (latency, jitter) = (link.latency.map(|span| span.0), link.jitter.map(|span| span.0));
+        let mut change = |from, to| {
+            run.world.shape_link(from, to, latency, jitter, link.bandwidth);
+            if let Some(loss) = link.loss {
+                run.world.lose_packets(from, to, loss.0);
+            }
+        };
         for (one, other) in pairs {
-            run.world.shape_link(one, other, latency, jitter, link.bandwidth);
+            change(one, other);
             if !link.one_way {
-                run.world.shape_link(other, one, latency, jitter, link.bandwidth);
+                change(other, one);
             }
         }
         Ok(())

@@ -12,6 +12,7 @@ use crate::engine::kernel::Kernel;
 use crate::engine::kernel::encoding::EventKind;
 use crate::engine::kernel::machine::Machine;
 use crate::engine::net::idle::IdleTimeout;
+use crate::engine::net::link::Cut;
 use crate::simulation::effects::packet_fact;
 use crate::story::Damage;
 use crate::story::recorder::Known;
@@ -45,6 +46,7 @@ pub(crate) enum Code {
     DropIdle = 34,
     AddRequestFault = 35,
     EndInstance = 36,
+    LosePackets = 37,
 }
 
 impl Code {
@@ -71,7 +73,7 @@ impl Code {
             Code::Cut => ("link cut", false),
             Code::Heal => ("link healed", true),
             Code::Reset => ("connections reset", false),
-            Code::ShapeLink => ("link parameters changed", false),
+            Code::ShapeLink | Code::LosePackets => ("link parameters changed", false),
             Code::AddRule => ("messages held, delayed or dropped", false),
             Code::RemoveRule => ("messages released", true),
             Code::Volume => ("log directory fault injected or cleared", false),
@@ -109,12 +111,7 @@ impl World {
         if self.nodes.slot(node).status != Status::Down {
             return;
         }
-        let now = self.nodes.now;
-        let Kernel { network, scheduler, machines, .. } = &mut self.kernel;
-        let machine = &mut machines[usize::from(node.0)];
-        if !std::mem::replace(&mut machine.powered, true) {
-            network.power_on(scheduler, node, now);
-        }
+        self.kernel.machines[usize::from(node.0)].powered = true;
         self.start_process(node, id);
     }
 
@@ -134,9 +131,10 @@ impl World {
             self.life_event(id, node, LifeEvent::LostPower, None);
         }
         let life = self.nodes.slot(node).life;
-        let Kernel { scheduler, machines, .. } = &mut self.kernel;
+        let Kernel { network, scheduler, machines, .. } = &mut self.kernel;
         let machine = &mut machines[usize::from(node.0)];
         if std::mem::replace(&mut machine.powered, false) {
+            network.forget_unacknowledged(node);
             if let Some(server) = &mut machine.server {
                 server.lose_power();
             }
@@ -153,13 +151,14 @@ impl World {
     /// Returns whether the simulation is free of active faults. A process that is down does not count as a fault. These
     /// do:
     ///
-    /// - A cut network link, or one that drops idle connections.
+    /// - A network link that is cut or loses packets, or one that drops idle connections.
     /// - Holding, delaying or dropping messages.
     /// - A paused or slowed process.
     /// - A disk that does not work.
     pub fn is_undisturbed(&self) -> bool {
         let Kernel { network, machines, .. } = &self.kernel;
         !network.links.any_cut()
+            && !network.links.any_loss()
             && network.rules.is_empty()
             && !self.programs.request_faults.is_waiting()
             && network.idle.timeouts.is_empty()
@@ -227,14 +226,15 @@ impl World {
         self.finish(id);
     }
 
-    /// Cuts the link from `from` to `to`, and the opposite direction too if `both` is true. Connections stay open until
-    /// one end closes them. Packets are retransmitted, so they arrive after `heal` if the connection is still open.
-    pub fn cut(&mut self, from: NodeId, to: NodeId, both: bool) {
-        let id = self.fault(Code::Cut, from, &[u64::from(to.0), u64::from(both)]);
+    /// Cuts the link from `from` to `to`. Connections stay open until one end closes them, or its TCP gives up.
+    pub fn cut(&mut self, from: NodeId, to: NodeId, cut: Cut) {
+        let id =
+            self.fault(Code::Cut, from, &[u64::from(to.0), u64::from(cut.is_both_ways), cut.kind as u64]);
         for trace in &mut self.wait_traces {
             trace.on_fault(to);
         }
-        self.kernel.network.links.cut(from, to, both);
+        let Kernel { network, scheduler, .. } = &mut self.kernel;
+        network.cut(scheduler, (from, to), cut, self.nodes.now);
         self.outages.update_all(&self.nodes, &self.kernel.network.links);
         self.finish(id);
     }
@@ -283,6 +283,13 @@ impl World {
             network.prepare_for_bandwidth(scheduler, (from, to), bytes_per_second, self.nodes.now);
         }
         network.links.shape(from, to, latency, jitter, bytes_per_second);
+        self.finish(id);
+    }
+
+    /// Makes the link from `from` to `to` lose this many of a million packets.
+    pub fn lose_packets(&mut self, from: NodeId, to: NodeId, per_million: u32) {
+        let id = self.fault(Code::LosePackets, from, &[u64::from(to.0), u64::from(per_million)]);
+        self.kernel.network.links.set_loss(from, to, per_million);
         self.finish(id);
     }
 

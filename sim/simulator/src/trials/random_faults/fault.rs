@@ -134,7 +134,7 @@ impl Fault {
     }
 
     pub fn cut(from: Vec<Role>, to: Vec<Role>, one_way: bool) -> Fault {
-        let cut = Cut { from: Many(from.clone()), to: Many(to.clone()), one_way };
+        let cut = Cut { one_way, ..Cut::between(Many(from.clone()), Many(to.clone())) };
         Fault::new(Step::Cut(cut), heal_links(from, to))
     }
 

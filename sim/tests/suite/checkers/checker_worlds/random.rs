@@ -12,6 +12,7 @@ use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestCaseError, TestError, TestRng, TestRunner};
 use simulator::base::facts::{EventId, Survives};
 use simulator::base::nodes::Status;
+use simulator::engine::net::link::{Cut, CutKind};
 use simulator::history::accounts::audit::Audit;
 use simulator::language::check::eras;
 use simulator::language::syntax::source::Source;
@@ -334,7 +335,11 @@ fn run_world(era: &Era, plan: &Plan, record: bool) -> World {
             Fault::Resume => BROKERS.into_iter().for_each(|broker| world.resume(broker)),
             Fault::Cut { from, to, one_way } => {
                 cuts.push((broker(from), whom(from, to)));
-                world.cut(broker(from), whom(from, to), !one_way);
+                world.cut(
+                    broker(from),
+                    whom(from, to),
+                    Cut { kind: CutKind::Silent, is_both_ways: !one_way },
+                );
             }
             Fault::Heal => cuts.drain(..).for_each(|(from, to)| world.heal(from, to)),
             Fault::Reset(place, other) => world.reset_connections(broker(place), whom(place, other)),

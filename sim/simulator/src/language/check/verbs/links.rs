@@ -24,6 +24,10 @@ fn both_sides(names: &Names, from: &Many<Role>, to: &Many<Role>, path: &Path) ->
 impl Verb<Cut> for verb::Cut {
     fn check(cut: &Cut, names: &Names, path: &Path) -> Result<(), Found> {
         both_sides(names, &cut.from, &cut.to, path)?;
+        if cut.proxy && cut.answer.is_some() {
+            let problem = Problem::new("a proxy accepts every packet, so this cut has no `answer`");
+            return Err((path.key("answer"), problem.help("remove `answer` or `proxy`")));
+        }
         // Reject a `cut` step between a node and itself, because a node can always reach itself.
         match (&cut.from.0[..], &cut.to.0[..]) {
             ([node], [other]) if node == other && !node.is_several() => {
@@ -96,9 +100,10 @@ impl Verb<Between> for verb::Reset {
 
 impl Verb<SlowLink> for verb::SlowLink {
     fn check(link: &SlowLink, names: &Names, path: &Path) -> Result<(), Found> {
-        if link.latency.is_none() && link.jitter.is_none() && link.bandwidth.is_none() {
+        if link.latency.is_none() && link.jitter.is_none() && link.bandwidth.is_none() && link.loss.is_none()
+        {
             let problem = Problem::new(
-                "this step changes nothing: it needs the key `latency`, `jitter` or `bandwidth`",
+                "this step changes nothing: it needs the key `latency`, `jitter`, `bandwidth` or `loss`",
             );
             return Err((path.clone(), problem));
         }

@@ -1,8 +1,8 @@
 //! The arguments of the steps that cut, heal or slow down network links, or reset their connections.
 
 use crate::language::grammar::short_forms::As;
-use crate::language::grammar::words::{Bandwidth, Many, Role, Span};
-use crate::language::syntax::strict::objects;
+use crate::language::grammar::words::{Bandwidth, Many, Role, Share, Span};
+use crate::language::syntax::strict::{objects, words};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -14,9 +14,36 @@ pub struct Cut {
     pub from: Many<Role>,
     /// The nodes on the other side of the link.
     pub to: Many<Role>,
-    /// If true, only traffic from `from` to `to` is blocked. Default: both directions.
+    /// If true, only traffic from `from` to `to` is blocked. That also stops the acknowledgements of the other
+    /// direction, whose connections stall after 0.2 s. Default: both directions.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub one_way: bool,
+    /// What a sender gets for a blocked packet. Default: `silent`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub answer: Option<Answer>,
+    /// If true, a proxy accepts the data, and passes it on at the `heal`, even after the sender has closed the
+    /// connection. By default TCP retransmits after its backoff, and gives up in the end.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub proxy: bool,
+}
+
+impl Cut {
+    /// Returns a cut that drops packets silently, in both directions.
+    pub fn between(from: Many<Role>, to: Many<Role>) -> Cut {
+        Cut { from, to, one_way: false, answer: None, proxy: false }
+    }
+}
+
+/// What a sender gets for a packet that cannot reach its destination.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case", remote = "Self")]
+pub enum Answer {
+    /// Nothing, so a connection attempt or a request waits for its timeout.
+    Silent,
+    /// A TCP reset. A new connection is refused, and an established one fails at its next write.
+    Reset,
+    /// ICMP's "unreachable". A new connection fails at once, and an established one waits as with `silent`.
+    Unreachable,
 }
 
 /// The links between two sets of nodes, in both directions.
@@ -56,6 +83,9 @@ pub struct SlowLink {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[serde(default, with = "As::<Option<Bandwidth>>")]
     pub bandwidth: Option<u64>,
+    /// The share of packets that the link loses, such as `2%`. TCP retransmits them, and sends more slowly.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub loss: Option<Share>,
     /// If true, only the direction from `from` to `to` changes. Default: both directions.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub one_way: bool,
@@ -77,3 +107,4 @@ pub struct DropIdle {
 }
 
 objects!(Cut, Link, Between, SlowLink, DropIdle);
+words!(Answer);

@@ -309,11 +309,12 @@ verbs! {
     SyncClock(Role) = "sync_clock", Fault;
     /// Partitions the network: no message gets through between the nodes in `from` and the nodes in `to`.
     Cut(Cut) = "cut", Fault;
-    /// Ends a `cut` between the nodes in `from` and the nodes in `to`, in both directions.
+    /// Ends a `cut` between the nodes in `from` and the nodes in `to`, in both directions. Blocked data arrives with
+    /// its next retransmission, which can take as long again as the cut.
     Heal(Link) = "heal", Fault;
     /// Resets the open connections `between` two nodes.
     Reset(Between) = "reset", Fault;
-    /// Changes the `latency`, `jitter` or `bandwidth` between the nodes in `from` and the nodes in `to`.
+    /// Changes the `latency`, `jitter`, `bandwidth` or `loss` between the nodes in `from` and the nodes in `to`.
     SlowLink(SlowLink) = "slow_link", Fault;
     /// Holds the messages that match `api`, `from` and `to` until a `release` step. Later messages on the same
     /// connection also wait.

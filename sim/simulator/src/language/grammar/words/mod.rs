@@ -8,7 +8,7 @@ pub mod quantities;
 pub mod role;
 
 pub use crate::language::limits::LONGEST_SPAN;
-pub use quantities::{Bandwidth, ByteSize, CpuTime};
+pub use quantities::{Bandwidth, ByteSize, CpuTime, Share};
 pub use role::Role;
 
 use crate::language::limits::{LONGEST_JUMP, Shown};

@@ -1,4 +1,4 @@
-//! The quantities that describe a machine in a scenario file: sizes, bandwidths and CPU times.
+//! The quantities that describe a machine or a link in a scenario file: sizes, bandwidths, shares and CPU times.
 //!
 //! As elsewhere in the format, a plain number is a number of bytes, or of bytes per second. A string has a unit.
 
@@ -141,6 +141,36 @@ impl Bandwidth {
 impl fmt::Display for Bandwidth {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(&format!("{}/s", ByteSize(self.0)))
+    }
+}
+
+/// A share in parts per million, written in per cent: `"0.5%"`.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct Share(pub u32);
+
+from_text!(Share, "a share such as \"5%\"", {
+    "type": "string",
+    "description": "A share from 0% to 100%, with at most four decimal places: 0.1%, 5%.",
+    "pattern": r"^ *[0-9]*\.?[0-9]+ *% *$"
+});
+
+impl Share {
+    const PER_CENT: u32 = 10_000;
+
+    /// Parses a share such as `0.5%`.
+    pub fn parse(text: &str) -> Result<Share, String> {
+        let parts =
+            parse(text, &[&[("%", Share::PER_CENT.into())]]).and_then(|parts| u32::try_from(parts).ok());
+        parts.filter(|parts| *parts <= 100 * Share::PER_CENT).map(Share).ok_or_else(|| {
+            format!("`{text}` is not a share; expected 0% to 100%, with at most four decimal places: \"0.1%\", \"5%\"")
+        })
+    }
+}
+
+impl fmt::Display for Share {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let number = format!("{}.{:04}", self.0 / Share::PER_CENT, self.0 % Share::PER_CENT);
+        f.pad(&format!("{}%", number.trim_end_matches('0').trim_end_matches('.')))
     }
 }
 
