@@ -50,6 +50,7 @@ pub mod consumer;
 pub mod controller;
 pub mod coordinator;
 pub mod disk;
+pub mod endpoint;
 pub mod era;
 pub mod error;
 pub mod fixes;

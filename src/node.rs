@@ -32,6 +32,7 @@
 
 use crate::command::NodeCommand;
 use crate::disk::Disk;
+use crate::endpoint::{Address, Host, Hosts};
 use crate::era::Era;
 use crate::ids::{CallId, ConnectionId, NodeId, TopicPartition};
 use crate::messages::zookeeper::WatchEvent;
@@ -99,6 +100,8 @@ pub enum ChannelEvent {
         /// The cluster's `transaction.version` level, as the peer broker reports it in its ApiVersions response
         /// (KIP-890).
         transaction_version: i16,
+        /// The node that has answered. Only a client that checks its identity (KIP-1242) may read this.
+        answered_by: NodeId,
     },
     /// The TCP connection is open, but the peer's process is paused and has not responded to the ApiVersions request. A
     /// `Connected` or `Disconnected` event may follow. Only producers and consumers receive this event.
@@ -186,10 +189,13 @@ pub enum Input {
 pub enum Effect {
     /// Open a connection to another node. Opening a connection that is already open or connecting is a bug in the node.
     Connect {
-        /// The node to connect to.
+        /// The node that the sender wants to reach. Later effects and inputs name the connection by it, whichever node
+        /// answers.
         to: NodeId,
         /// The connection to open.
         channel: Channel,
+        /// The address to connect to. `None` if the lookup has failed, and the attempt then fails at once.
+        address: Option<Address>,
     },
     /// Close a connection that this node opened, as a client does when a request times out. In-flight requests on the
     /// connection complete with [`Disconnected`]. No [`ChannelEvent::Disconnected`] follows.
@@ -323,6 +329,8 @@ pub struct Env<'a> {
     pub disk: &'a mut dyn Disk,
     /// The random number generator that the simulator provides to the node.
     pub entropy: &'a mut dyn Entropy,
+    /// The names and addresses of the network.
+    pub hosts: &'a mut dyn Hosts,
     /// The queue of actions, such as sending a request, that the node wants the simulator to perform. The simulator
     /// takes each action from the queue and performs it.
     pub effects: &'a mut Vec<Effect>,
@@ -343,6 +351,12 @@ impl Env<'_> {
         if let Some(Effect::Send { version, request, .. }) = self.effects.last_mut() {
             request.keep_to(*version);
         }
+    }
+
+    /// Opens a connection to the first address of `host`, where the node expects `to`.
+    pub fn connect(&mut self, to: NodeId, channel: Channel, host: Host) {
+        let address = self.hosts.resolve(host).first().copied();
+        self.effects.push(Effect::Connect { to, channel, address });
     }
 
     /// Sends the response to a request.

@@ -20,6 +20,7 @@ mod timing;
 use criterion::{BatchSize, Criterion, Throughput};
 use kafka::command::NodeCommand;
 use kafka::disk::{Extent, FileId};
+use kafka::endpoint::Host;
 use kafka::era::Era;
 use kafka::ids::{BrokerId, CallId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use kafka::log::batch::{BatchHeader, RecordBatch};
@@ -64,7 +65,7 @@ impl Node for Fetcher {
             Input::Start => {
                 if let Some(to) = self.leader {
                     for number in 0..CHANNELS {
-                        env.push(Effect::Connect { to, channel: Channel::Fetcher(number) });
+                        env.connect(to, Channel::Fetcher(number), Host::Name(to));
                     }
                 }
             }

@@ -163,6 +163,7 @@ impl<N: Node> Bench<N> {
                 wall: Timestamp((self.now.0 / 1000) as i64),
                 disk: &mut NoDisk,
                 entropy: &mut ZeroEntropy,
+                hosts: &mut crate::endpoint::FixedHosts,
                 effects: &mut effects,
                 marks: &mut marks,
                 notes_wanted: true,
@@ -181,12 +182,13 @@ impl<N: Node> Bench<N> {
 
     fn carry_out(&mut self, effect: Effect, inputs: &mut VecDeque<Input>) {
         match effect {
-            Effect::Connect { to, channel } => {
+            Effect::Connect { to, channel, .. } => {
                 self.connects.push(to);
                 let event = if self.down.contains(&to) {
                     ChannelEvent::Failed
                 } else {
                     ChannelEvent::Connected {
+                        answered_by: to,
                         peer: self.peer.clone(),
                         transaction_version: self.transaction_version,
                     }

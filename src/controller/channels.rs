@@ -12,6 +12,7 @@
 
 use super::Settings;
 use crate::collections::SortedMap;
+use crate::endpoint::Host;
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, NodeId, TopicPartition};
 use crate::messages::{Request, Response};
@@ -197,7 +198,7 @@ impl Channels {
         let to = channel.node;
         match &channel.link {
             Link::Closed => {
-                env.push(Effect::Connect { to, channel: Channel::Controller });
+                env.connect(to, Channel::Controller, Host::Name(to));
                 channel.link = Link::Opening(env.now + self.connect_timeout);
             }
             Link::Ready(peer) => {

@@ -77,7 +77,7 @@ impl Broker {
                     let peer = self.controller.era.clone();
                     self.controller.on_channel(
                         to,
-                        ChannelEvent::Connected { peer, transaction_version: 0 },
+                        ChannelEvent::Connected { peer, transaction_version: 0, answered_by: to },
                         &mut self.session,
                         env,
                     );

@@ -186,7 +186,7 @@ impl Rig {
         match effect {
             Effect::Connect { to, .. } => {
                 let peer = self.era.clone();
-                self.channel(to, ChannelEvent::Connected { peer, transaction_version: 0 });
+                self.channel(to, ChannelEvent::Connected { peer, transaction_version: 0, answered_by: to });
             }
             Effect::Disconnect { .. } => {}
             Effect::Send { to, call, request, .. } => {

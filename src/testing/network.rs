@@ -112,14 +112,14 @@ impl<N: Node> Network<N> {
 
     fn perform(&mut self, node: usize, effect: Effect) {
         match effect {
-            Effect::Connect { to, channel } => {
+            Effect::Connect { to, channel, .. } => {
                 assert_eq!(self.find(node, to, channel), None, "opened twice: {node} to {to} {channel:?}");
                 let target = usize::from(to.0);
                 let is_cut = self.cut.contains(&node) || self.cut.contains(&target);
                 let open = self.nodes[target].is_some() && !is_cut;
                 let peer = self.era.clone();
                 let event = if open {
-                    ChannelEvent::Connected { peer, transaction_version: 0 }
+                    ChannelEvent::Connected { peer, transaction_version: 0, answered_by: to }
                 } else {
                     ChannelEvent::Failed
                 };

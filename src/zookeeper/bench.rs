@@ -192,7 +192,11 @@ impl<N: Node> Bench<N> {
                     self.connections.insert(id, Connection { client, open, ..Connection::default() });
                     let peer = Era::of(RELEASES[0]);
                     let event = if open {
-                        ChannelEvent::Connected { peer, transaction_version: 0 }
+                        ChannelEvent::Connected {
+                            peer,
+                            transaction_version: 0,
+                            answered_by: crate::ids::NodeId::ZOOKEEPER,
+                        }
                     } else {
                         ChannelEvent::Failed
                     };

@@ -17,6 +17,7 @@
 //! [`Session::close`] never complete.
 
 use crate::collections::SortedSet;
+use crate::endpoint::Host;
 use crate::ids::{CallId, NodeId};
 use crate::messages::Response;
 use crate::messages::zookeeper::{
@@ -425,7 +426,7 @@ impl Session {
 
     fn connect(&mut self, env: &mut Env<'_>) {
         let (to, channel) = ZOOKEEPER;
-        env.push(Effect::Connect { to, channel });
+        env.connect(to, channel, Host::Name(to));
         self.transition(Link::Opening { connected: false, until: env.now + self.timeout });
     }
 

@@ -21,6 +21,7 @@ pub mod busy;
 use bytes::Bytes;
 use kafka::command::NodeCommand;
 use kafka::disk::Extent;
+use kafka::endpoint::Host;
 use kafka::era::Era;
 use kafka::ids::{CallId, ConnectionId, NodeId, Topic};
 use kafka::messages::metadata::{MetadataRequest, MetadataResponse};
@@ -52,7 +53,7 @@ impl Probe {
         let peer = |index: usize| NodeId(words[index].parse().unwrap());
         let number = |index: usize| Time(words[index].parse().unwrap());
         match words[0] {
-            "connect" => env.push(Effect::Connect { to: peer(1), channel: channel(words[2]) }),
+            "connect" => env.connect(peer(1), channel(words[2]), Host::Name(peer(1))),
             "close" => env.push(Effect::Disconnect { to: peer(1), channel: channel(words[2]) }),
             "send" | "send0" => {
                 self.calls += 1;

@@ -36,6 +36,7 @@ use crate::broker::follower::fetcher_manager::Calls;
 use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::client::FetchSessionHandler;
 use crate::config::BrokerConfig;
+use crate::endpoint::Host;
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, NodeId, TopicPartition};
 use crate::messages::fetch::FetchPartition;
@@ -274,7 +275,7 @@ impl ReplicaFetcher {
                     self.backoff = Some(Backoff { until, failed: Vec::new() });
                 }
                 (_, Connection::Closed) => {
-                    env.push(Effect::Connect { to: self.node, channel: self.channel() });
+                    env.connect(self.node, self.channel(), Host::Name(self.node));
                     let expires_at = env.now + self.config.replica_socket_timeout;
                     self.transition(Connection::Connecting { expires_at });
                     return;

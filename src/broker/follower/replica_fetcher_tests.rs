@@ -132,7 +132,11 @@ impl Fixture {
     }
 
     fn connected_to(&mut self, peer: Era) -> String {
-        self.channel(ChannelEvent::Connected { peer, transaction_version: 0 });
+        self.channel(ChannelEvent::Connected {
+            peer,
+            transaction_version: 0,
+            answered_by: crate::ids::NodeId(1),
+        });
         self.actions()
     }
 

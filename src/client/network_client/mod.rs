@@ -31,6 +31,7 @@ use super::connections::{Connection, ConnectionState, InFlightRequest, Route};
 use super::metadata::Metadata;
 use crate::common::Component;
 use crate::config::{BrokerConfig, ConsumerConfig, ProducerConfig};
+use crate::endpoint::Host;
 use crate::era::{Era, Release};
 use crate::error::ErrorCode;
 use crate::ids::{CallId, NodeId, TopicPartition};
@@ -497,7 +498,7 @@ impl NetworkClient {
         }
         connection.last_attempt = env.now;
         let Route { node: to, channel } = connection.route;
-        env.push(Effect::Connect { to, channel });
+        env.connect(to, channel, Host::Name(to));
     }
 
     fn on_channel(&mut self, to: Route, event: ChannelEvent, env: &mut Env<'_>) {

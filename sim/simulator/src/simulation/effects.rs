@@ -45,7 +45,7 @@ impl World {
                 self.send(id, (node, to, channel), packet, leaves);
             }
             Effect::Reply { to, response } => self.reply(node, id, leaves, to, response),
-            Effect::Connect { to, channel } => {
+            Effect::Connect { to, channel, .. } => {
                 assert!(
                     usize::from(to.0) < self.nodes.slots.len(),
                     "{node} connects to {to}, which does not exist"

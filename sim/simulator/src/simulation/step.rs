@@ -406,7 +406,11 @@ impl World {
             ChannelEvent::Accepted
         } else {
             let transaction_version = self.nodes.broker(to).map_or(0, |broker| broker.transaction_version());
-            ChannelEvent::Connected { peer: self.nodes.slot(to).era.clone(), transaction_version }
+            ChannelEvent::Connected {
+                peer: self.nodes.slot(to).era.clone(),
+                transaction_version,
+                answered_by: to,
+            }
         };
         Some(self.channel_event(EventKind::Connected, node, cause, to, channel, event))
     }
@@ -492,6 +496,7 @@ impl World {
                 now,
                 wall,
                 disk,
+                hosts: &mut kafka::endpoint::FixedHosts,
                 entropy: &mut NodeEntropy {
                     entropy: &scheduler.entropy,
                     node,

@@ -11,6 +11,7 @@ const CORE_LAYERS: &[&[&str]] = &[
         "rules",
         "fixes",
         "error",
+        "endpoint",
         "java_map",
         "hash_order",
         "common",

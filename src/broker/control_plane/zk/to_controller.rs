@@ -15,6 +15,7 @@
 use crate::broker::control_plane::metadata_cache::MetadataCache;
 use crate::broker::follower::fetcher_manager::Calls;
 use crate::config::BrokerConfig;
+use crate::endpoint::Host;
 use crate::era::Era;
 use crate::ids::{CallId, NodeId};
 use crate::messages::allocate_producer_ids::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
@@ -319,7 +320,7 @@ impl ToController {
         if !self.links.iter().any(|link| link.to == to) {
             let expires_at = env.now + self.config.controller_socket_timeout;
             self.links.push(Link { to, state: LinkState::Connecting { expires_at } });
-            env.push(Effect::Connect { to, channel: Channel::ToController });
+            env.connect(to, Channel::ToController, Host::Name(to));
         }
     }
 
@@ -457,7 +458,7 @@ mod tests {
 
         fn connected(&mut self, to: u16) -> Option<Heard> {
             let peer = self.era.clone();
-            self.channel(to, ChannelEvent::Connected { peer, transaction_version: 0 })
+            self.channel(to, ChannelEvent::Connected { peer, transaction_version: 0, answered_by: to })
         }
 
         fn answer(&mut self, call: CallId, error: Option<ErrorCode>) -> Option<Heard> {

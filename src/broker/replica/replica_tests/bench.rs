@@ -64,7 +64,14 @@ fn live_session(era: &Era, test: &mut TestEnv) -> Session {
     let mut session = Session::new(Micros::from_millis(6000), 1);
     let mut env = test.env();
     session.start(&mut env);
-    session.on_channel(ChannelEvent::Connected { peer: era.clone(), transaction_version: 0 }, &mut env);
+    session.on_channel(
+        ChannelEvent::Connected {
+            peer: era.clone(),
+            transaction_version: 0,
+            answered_by: crate::ids::NodeId::ZOOKEEPER,
+        },
+        &mut env,
+    );
     let connected = ZooKeeperAnswer::Connected { session: SessionId(1), timeout: Micros::from_millis(6000) };
     let answer = ZooKeeperResponse { zxid: 1, answer: connected };
     session.on_answer(CallId::new(1, 0), Ok(answer.into()), &mut env);

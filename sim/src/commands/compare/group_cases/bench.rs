@@ -94,8 +94,16 @@ impl Bench {
     pub fn run<T>(&mut self, operation: impl FnOnce(&mut GroupCoordinator, &mut Env<'_>) -> T) -> T {
         let Bench { coordinator, log, now, wall, ids, effects, .. } = self;
         let (disk, marks) = (&mut SimDisk::new(), &mut Vec::new());
-        let env =
-            &mut Env { now: *now, wall: *wall, disk, entropy: ids, effects, marks, notes_wanted: false };
+        let env = &mut Env {
+            now: *now,
+            wall: *wall,
+            disk,
+            entropy: ids,
+            hosts: &mut kafka::endpoint::FixedHosts,
+            effects,
+            marks,
+            notes_wanted: false,
+        };
         let result = operation(coordinator, env);
         while coordinator.wants_to_store() {
             for store in coordinator.take_stores() {
