@@ -8,7 +8,7 @@ use crate::engine::kernel::encoding::EventKind;
 use crate::engine::load::{
     Action, BrokerMachine, Client, Inbound, MachineSpec, Measurement, Outgoing, RequestTimes, Usage,
 };
-use crate::engine::net::connection::{AcceptorEnd, OpenerEnd};
+use crate::engine::net::connection::AcceptorEnd;
 use crate::engine::packet::{Direction, Packet};
 use crate::engine::schedule::scheduler::Pending;
 use crate::engine::schedule::work::{Item, Work};
@@ -120,7 +120,7 @@ impl World {
             return self.packet_received(inbound);
         }
         let event = match inbound.packet {
-            Packet::Syn => self.attempt_connection(node, inbound.connection, inbound.cause, 0),
+            Packet::Syn => self.attempt_connection(node, inbound.connection, inbound.cause),
             _ => self.server(node).receive(inbound, now).and_then(|inbound| self.packet_received(inbound)),
         };
         self.record_reports(node);
@@ -128,24 +128,14 @@ impl World {
         event
     }
 
-    /// Handles a SYN. `attempt` is the number of earlier SYNs of this connection that the machine has dropped.
-    fn attempt_connection(
-        &mut self,
-        node: NodeId,
-        id: ConnectionId,
-        cause: EventId,
-        attempt: u32,
-    ) -> Option<EventId> {
+    /// Handles a SYN, which the machine drops if the listen backlog is full.
+    fn attempt_connection(&mut self, node: NodeId, id: ConnectionId, cause: EventId) -> Option<EventId> {
         let now = self.nodes.now;
         let connection = self.kernel.network.connections.get(id)?;
         let (opener, channel) = (connection.opener, connection.channel);
-        let is_abandoned = connection.broken || connection.opener_end != OpenerEnd::Opening;
-        if attempt > 0 && is_abandoned {
-            return None;
-        }
-        let is_lost = attempt > 0 && self.kernel.network.links.is_cut(opener, node);
-        if is_lost || !self.server(node).admits(channel, now) {
-            self.server(node).repeat_syn(id, attempt, now);
+        if !self.server(node).admits(channel, now) {
+            let Kernel { network, scheduler, .. } = &mut self.kernel;
+            network.keep_unanswered(scheduler, (id, Direction::Forward), Packet::Syn, now);
             return None;
         }
         let syn = Inbound { connection: id, direction: Direction::Forward, packet: Packet::Syn, cause };
@@ -229,7 +219,6 @@ impl World {
                 self.kernel.scheduler.cause = inbound.cause;
                 self.packet_received(inbound)
             }
-            Action::RepeatSyn(id, attempt) => self.attempt_connection(node, id, self.kernel.cause, attempt),
             Action::Respond(id, Outgoing { cause, reply }) => {
                 Some(self.machine_event(node, cause, id.0, |world, event| match reply {
                     Some((to, response)) => world.reply(node, event, now, to, *response),
@@ -306,8 +295,8 @@ impl World {
         let Kernel { machines, scheduler, .. } = &mut self.kernel;
         let machine = &mut machines[usize::from(node.0)];
         let Some(server) = &mut machine.server else { return };
-        for (at, Inbound { connection, direction, packet, cause }) in server.reset(now) {
-            scheduler.schedule(at.max(now), 0, cause, Pending::Packet { connection, direction, packet });
+        for Inbound { connection, direction, packet, cause } in server.reset(now) {
+            scheduler.schedule(now, 0, cause, Pending::Packet { connection, direction, packet });
         }
     }
 }

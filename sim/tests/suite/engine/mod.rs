@@ -9,4 +9,5 @@ pub mod kernel;
 pub mod machines;
 pub mod network;
 pub mod slow_link;
+pub mod tcp;
 pub mod threads;

@@ -11,7 +11,7 @@ use simulator::engine::net::link::{Cut, CutKind};
 use simulator::simulation::World;
 
 /// Returns a simulation in which node 1 has an open connection (channel `data`) to node 2.
-fn connected(seed: u64) -> World {
+pub fn connected(seed: u64) -> World {
     let mut world = world(3, seed);
     tell(&mut world, 1, "connect 2 data");
     pass(&mut world, 10_000);
@@ -154,7 +154,9 @@ fn data_for_a_machine_without_power_is_retransmitted_when_it_restarts() {
     pass(&mut world, 5_000_000);
     assert_eq!(log(&world, 1).len(), 1);
     world.restart(NodeId(2));
-    pass(&mut world, 5_000);
+    pass(&mut world, 1_500_000);
+    assert_eq!(log(&world, 1).len(), 1, "the next retransmission is due after 6.7 s");
+    pass(&mut world, 500_000);
     assert_eq!(log(&world, 1)[1..], ["answer 1 lost", "disconnected 2 data"]);
     assert!(log(&world, 2).is_empty(), "the new incarnation must not see the old connection");
 }
@@ -184,7 +186,7 @@ fn a_client_that_lost_power_leaves_its_peer_half_open_until_it_restarts() {
     pass(&mut world, 1_000_000);
     assert_eq!(log(&world, 2), ["request a from 1"]);
     world.restart(NodeId(1));
-    pass(&mut world, 5_000);
+    pass(&mut world, 1_000_000);
     assert_eq!(log(&world, 2), ["request a from 1", "peer gone"]);
     assert!(log(&world, 1).is_empty());
 }
@@ -272,7 +274,7 @@ fn a_process_that_exits_breaks_its_connections() {
 }
 
 #[test]
-fn messages_sent_into_a_cut_arrive_in_order_after_it_heals() {
+fn messages_that_a_proxy_holds_arrive_in_order_after_it_heals() {
     let mut world = connected(3);
     world.cut(NodeId(1), NodeId(2), Cut { kind: CutKind::Proxy, is_both_ways: false });
     for name in ["a", "b", "c"] {

@@ -1,7 +1,7 @@
 //! The listen backlog and the acceptor thread (`Acceptor`, `ConnectionQuotas`), and the closing of idle connections.
 //!
 //! 1. The operating system completes the TCP handshake while the backlog has room. Otherwise it drops the SYN, and the
-//!    client's machine sends it again after 1 s, 2 s, 4 s and so on.
+//!    client's machine repeats it like any other that gets no answer.
 //! 2. The acceptor takes connections from the backlog in order. It waits at `max.connections` and at
 //!    `max.connection.creation.rate`, and closes a connection above `max.connections.per.ip`.
 //! 3. It assigns the connections to the network threads in turn, and waits if each has 20 connections to set up.
@@ -22,9 +22,6 @@ use std::collections::VecDeque;
 
 /// The number of new connections that may wait for one network thread (`ConnectionQueueSize`, KIP-402).
 const NEW_CONNECTIONS: usize = 20;
-
-/// The time after which Linux first repeats a SYN.
-const SYN_RETRY: Micros = Micros(1_000_000);
 
 #[derive(Clone, Debug)]
 pub(super) struct Acceptor {
@@ -81,11 +78,6 @@ impl BrokerMachine {
             self.report(BrokerNote::BacklogFull { size: self.config.listen_backlog });
         }
         false
-    }
-
-    /// Schedules the client's next retransmission of a SYN. `attempt` is the number of SYNs before the dropped one.
-    pub fn repeat_syn(&mut self, id: ConnectionId, attempt: u32, now: Time) {
-        self.timers.insert((now + Micros(SYN_RETRY.0 << attempt.min(6)), Timer::Syn(id, attempt + 1)));
     }
 
     /// Adds a connection whose TCP handshake is complete to the backlog.

@@ -48,7 +48,7 @@ pub use spec::*;
 pub(crate) use step::{Delays, Step};
 pub use usage::*;
 
-use super::packet::{Direction, Packet};
+use super::packet::Packet;
 use super::schedule::work::{Item, Work};
 use crate::base::facts::EventId;
 use crate::base::spec::EXPIRES_AFTER;
@@ -85,8 +85,6 @@ pub(crate) enum Action {
     Deliver(Item),
     /// Pass a packet to its connection, after the network interface has received the packet.
     Arrive(Inbound),
-    /// Repeat the SYN of a connection, after this many attempts were dropped.
-    RepeatSyn(ConnectionId, u32),
     /// Send a response.
     Respond(ConnectionId, Outgoing),
     /// Send the request that the replica fetcher thread of a connection has kept while it waited for the disk.
@@ -120,8 +118,6 @@ enum Timer {
     /// The acceptor may accept the next connection.
     Accept,
     IdleCheck,
-    /// The client's machine repeats a SYN, after this many attempts.
-    Syn(ConnectionId, u32),
     Unmute(ConnectionId),
     DirtyDataExpires,
     LogsDone,
@@ -306,8 +302,8 @@ impl BrokerMachine {
     }
 
     /// Discards the threads and queues of a process that has ended or is starting, and keeps the page cache. Returns
-    /// the packets that the machine was still receiving or that will be repeated, with the time at which each arrives.
-    pub fn reset(&mut self, now: Time) -> Vec<(Time, Inbound)> {
+    /// the packets that the machine was still receiving.
+    pub fn reset(&mut self, now: Time) -> Vec<Inbound> {
         let mut cache = std::mem::replace(&mut self.storage.cache, PageCache::new(0));
         cache.forget_dirty(|since| since + EXPIRES_AFTER <= now);
         let acceptor = self.acceptor.restarted();
@@ -320,14 +316,7 @@ impl BrokerMachine {
             Action::Arrive(inbound) => Some(inbound),
             _ => None,
         });
-        let repeated = old.timers.iter().filter_map(|(at, timer)| match *timer {
-            Timer::Syn(connection, _) => {
-                let (direction, cause) = (Direction::Forward, EventId::default());
-                Some((*at, Inbound { connection, direction, packet: Packet::Syn, cause }))
-            }
-            _ => None,
-        });
-        received.chain(old.incoming.packets()).map(|inbound| (now, inbound.clone())).chain(repeated).collect()
+        received.chain(old.incoming.packets()).cloned().collect()
     }
 
     /// Empties the page cache after a power failure.
@@ -447,7 +436,6 @@ impl BrokerMachine {
         match timer {
             Timer::Accept => self.accept(),
             Timer::IdleCheck => self.close_idle_connections(),
-            Timer::Syn(id, attempts) => self.actions.push_back(Action::RepeatSyn(id, attempts)),
             Timer::Unmute(id) => self.read_next(id),
             Timer::DirtyDataExpires => self.on_dirty_data_expired(),
             Timer::LogsDone => self.on_logs_done(),

@@ -12,12 +12,15 @@
 //! | is cut only in the other direction | is repeated | arrives until the timer first expires, and then waits |
 //! | has a proxy that holds data | waits for the heal | waits for the heal |
 //!
-//! Not simulated: a retransmission of the peer acknowledges nothing, and a link that loses a share of its packets never
-//! loses an acknowledgement.
+//! A packet of the peer ends a wait for the timer only if it acknowledges a segment that has already arrived. A closed
+//! socket that receives data gives up at once.
+//!
+//! Not simulated: a link that loses a share of its packets never loses an acknowledgement.
 
-use super::connection::{Flow, Parked};
+use super::connection::{Connection, Flow, Parked};
 use super::link::CutKind;
 use super::retransmission::{Retransmission, Segment};
+use super::rules::Verdict;
 use super::{Network, dispatch};
 use crate::engine::packet::{Direction, Packet};
 use crate::engine::schedule::entropy::{Domain, up_to};
@@ -72,22 +75,25 @@ impl Network {
         at: Time,
     ) {
         while let Some(connection) = self.connections.get(id) {
-            let (ends, segment) = (connection.ends(direction), connection.segment(direction));
+            let segment = connection.segment(direction);
             let lane = connection.lane(direction);
-            let is_next_free = lane.backlog.front().is_some_and(|next| next.held_by.is_none());
+            let is_next_free = lane.is_next_free();
             match lane.flow {
                 Flow::Aborted => return self.answer_with_reset(scheduler, id, direction, at),
                 Flow::BackingOff(_) => return,
                 Flow::Open | Flow::Unacknowledged(_) if !is_next_free => return,
                 Flow::Open | Flow::Unacknowledged(_) => {}
             }
-            match self.passage(scheduler, ends, segment, at) {
+            match self.passage(scheduler, (id, direction), segment, at) {
                 Passage::Open => {
                     self.set_flow(scheduler, id, direction, Flow::Open);
                     self.send_next(scheduler, id, direction, at);
+                    self.acknowledge(scheduler, id, direction.opposite(), at);
                 }
                 Passage::Unacknowledged => {
-                    self.start_timer(scheduler, id, direction, at, Flow::Unacknowledged);
+                    self.start_timer(scheduler, id, direction, at, |timer| {
+                        Flow::Unacknowledged(Retransmission { has_arrived: true, ..timer })
+                    });
                     self.send_next(scheduler, id, direction, at);
                 }
                 Passage::Held => return,
@@ -96,6 +102,14 @@ impl Network {
                 }
                 Passage::Rejected => return self.abort(scheduler, id, direction, at),
             }
+        }
+    }
+
+    /// Stops the timer of one direction if it waits only for an acknowledgement, which a packet of the peer carries.
+    fn acknowledge(&mut self, scheduler: &mut Scheduler, id: ConnectionId, direction: Direction, at: Time) {
+        if self.existing(id).retransmission(direction).is_some_and(|timer| timer.has_arrived) {
+            self.set_flow(scheduler, id, direction, Flow::Open);
+            self.flush(scheduler, id, direction, at);
         }
     }
 
@@ -110,41 +124,65 @@ impl Network {
     ) {
         let Some(connection) = self.connections.get(id) else { return };
         // The timer may have been stopped, or started again.
-        let Some(timer) = connection.retransmission(direction).filter(|timer| timer.due == at) else {
+        let Some(mut timer) = connection.retransmission(direction).filter(|timer| timer.due == at) else {
             return;
         };
         if timer.gives_up(connection.is_sender_closed(direction)) {
             return self.abort(scheduler, id, direction, at);
         }
-        let ends = connection.ends(direction);
-        match self.passage(scheduler, ends, timer.segment, at) {
-            Passage::Rejected => self.abort(scheduler, id, direction, at),
-            Passage::Held => self.set_flow(scheduler, id, direction, Flow::Open),
+        let is_receiver_gone = connection.lane(direction.opposite()).flow == Flow::Aborted;
+        let is_next_free = connection.lane(direction).is_next_free();
+        match self.passage(scheduler, (id, direction), timer.segment, at) {
+            Passage::Rejected => return self.abort(scheduler, id, direction, at),
+            Passage::Held => return self.set_flow(scheduler, id, direction, Flow::Open),
             Passage::Open if has_power => {
                 self.set_flow(scheduler, id, direction, Flow::Open);
-                self.flush(scheduler, id, direction, at);
+                // The RST for the first transmission was lost together with the acknowledgements.
+                if timer.has_arrived && is_receiver_gone {
+                    self.reset_closed_socket(scheduler, id, direction.opposite(), at);
+                }
+                return self.flush(scheduler, id, direction, at);
             }
-            Passage::Open | Passage::Unacknowledged | Passage::Dropped => {
-                self.set_flow(scheduler, id, direction, Flow::BackingOff(timer.backed_off()));
+            Passage::Unacknowledged if has_power && !timer.has_arrived && is_next_free => {
+                timer.has_arrived = true;
+                self.send_next(scheduler, id, direction, at);
             }
+            Passage::Open | Passage::Unacknowledged | Passage::Dropped => {}
         }
+        self.set_flow(scheduler, id, direction, Flow::BackingOff(timer.backed_off()));
     }
 
-    /// Keeps a packet for retransmission, because it has reached a machine without power.
+    /// Keeps a packet for retransmission. It has reached a machine without power, or is a SYN for which the listen
+    /// backlog has no room.
     #[cold]
-    pub(super) fn keep_unanswered(
+    pub(crate) fn keep_unanswered(
         &mut self,
         scheduler: &mut Scheduler,
         (id, direction): (ConnectionId, Direction),
         packet: Packet,
         at: Time,
     ) {
-        let connection = self.connections.get(id).expect("the caller checked that the connection exists");
-        let lane = connection.lane(direction);
+        let lane = self.existing(id).lane(direction);
         if lane.flow != Flow::Aborted {
             lane.backlog.push_back(Parked::new(packet, scheduler.cause));
             self.start_timer(scheduler, id, direction, at, Flow::BackingOff);
         }
+    }
+
+    /// Answers data for a closed socket with RST, in `direction`. The kernel drops what that socket was retransmitting.
+    #[cold]
+    pub(super) fn reset_closed_socket(
+        &mut self,
+        scheduler: &mut Scheduler,
+        id: ConnectionId,
+        direction: Direction,
+        at: Time,
+    ) {
+        let connection = self.existing(id);
+        if connection.retransmission(direction).is_some() {
+            connection.lane(direction).abort();
+        }
+        self.transmit(scheduler, id, direction, Packet::Close, at, Verdict::Send);
     }
 
     /// Discards what a machine was retransmitting when it lost power.
@@ -154,22 +192,35 @@ impl Network {
                 connection.ends(direction).0 == node && connection.retransmission(direction).is_some()
             });
             for id in ids {
-                self.connections.get(id).expect("the id is from the table").lane(direction).abort();
+                self.existing(id).lane(direction).abort();
             }
         }
     }
 
+    fn existing(&mut self, id: ConnectionId) -> &mut Connection {
+        self.connections.get(id).expect("the caller checked that the connection exists")
+    }
+
+    /// Returns what the link does with a segment of a connection, apart from losing a share of them.
+    fn usual_passage(&mut self, (id, direction): (ConnectionId, Direction), segment: Segment) -> Passage {
+        if self.idle.is_silent(id) {
+            return Passage::Dropped;
+        }
+        let (from, to) = self.existing(id).ends(direction);
+        Passage::of(segment, self.links.cut_kind(from, to), self.links.cut_kind(to, from))
+    }
+
     fn passage(
-        &self,
+        &mut self,
         scheduler: &mut Scheduler,
-        (from, to): (NodeId, NodeId),
+        (id, direction): (ConnectionId, Direction),
         segment: Segment,
         at: Time,
     ) -> Passage {
-        let passage = Passage::of(segment, self.links.cut_kind(from, to), self.links.cut_kind(to, from));
+        let (from, to) = self.existing(id).ends(direction);
         let loss = u64::from(self.links.loss(from, to));
         let mut is_lost = || up_to(scheduler.entropy.at(Domain::Loss, from, to, at), MILLION - 1) < loss;
-        match passage {
+        match self.usual_passage((id, direction), segment) {
             Passage::Open | Passage::Unacknowledged if loss > 0 && is_lost() => Passage::Dropped,
             passage => passage,
         }
@@ -199,8 +250,11 @@ impl Network {
         let connection = self.connections.get(id).expect("the caller checked that the connection exists");
         if connection.retransmission(direction).is_none() {
             let (from, to) = connection.ends(direction);
-            let timer =
-                Retransmission::start(connection.segment(direction), at, self.links.round_trip(from, to));
+            let segment = connection.segment(direction);
+            // A repeated SYN may pass the link and be dropped by the server, which does not start its backoff again.
+            let is_syn = segment == Segment::Handshake && direction == Direction::Forward;
+            let since = if is_syn { *connection.first_lost_syn.get_or_insert(at) } else { at };
+            let timer = Retransmission::start(segment, since, self.links.round_trip(from, to)).at(at);
             self.set_flow(scheduler, id, direction, flow(timer));
         }
     }
@@ -232,12 +286,12 @@ impl Network {
         direction: Direction,
         at: Time,
     ) {
+        let passage = self.usual_passage((id, direction), Segment::Data);
         let connection = self.connections.get(id).expect("the caller checked that the connection exists");
-        let (from, to) = connection.ends(direction);
         let lane = connection.lane(direction);
         let reset = lane.backlog.pop_back_if(|last| matches!(last.packet, Packet::Close));
         lane.abort();
-        if let Some(reset) = reset.filter(|_| !self.links.is_cut(from, to)) {
+        if let Some(reset) = reset.filter(|_| matches!(passage, Passage::Open | Passage::Unacknowledged)) {
             dispatch(&mut self.links, scheduler, connection, direction, reset, at);
         }
     }

@@ -58,6 +58,8 @@ pub struct Connection {
     pub opener_end: OpenerEnd,
     /// Whether the connecting machine has received the SYN-ACK.
     pub established: bool,
+    /// The time at which a SYN of this connection first got no answer. Its timer backs off from then on.
+    pub first_lost_syn: Option<Time>,
     /// Whether the machine that opened the connection knows that the connection has ended. It knows this once the
     /// connection attempt was refused or timed out, or a FIN or RST packet has arrived.
     pub broken: bool,
@@ -120,6 +122,11 @@ pub enum Flow {
 }
 
 impl Lane {
+    /// Returns whether a packet waits that no injected fault holds back.
+    pub fn is_next_free(&self) -> bool {
+        self.backlog.front().is_some_and(|next| next.held_by.is_none())
+    }
+
     /// Drops the sending socket, with all that it has not delivered.
     pub(super) fn abort(&mut self) {
         self.flow = Flow::Aborted;
@@ -160,6 +167,7 @@ impl Connection {
             channel,
             opener_end: OpenerEnd::Opening,
             established: false,
+            first_lost_syn: None,
             broken: false,
             outstanding: VecDeque::new(),
             acceptor_end: AcceptorEnd::NotYet,

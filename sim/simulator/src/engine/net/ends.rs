@@ -367,7 +367,7 @@ impl Network {
             }
             (_, Packet::Close) => Arrival::Taken,
             (_, packet) => {
-                self.transmit(scheduler, id, Direction::Backward, Packet::Close, at, Verdict::Send);
+                self.reset_closed_socket(scheduler, id, Direction::Backward, at);
                 Arrival::Nowhere(packet)
             }
         }
@@ -384,7 +384,7 @@ impl Network {
         let opener = connection.opener;
         if connection.broken || connection.opener_end == OpenerEnd::Closed {
             if !matches!(packet, Packet::Close | Packet::Refused) {
-                self.transmit(scheduler, id, Direction::Forward, Packet::Close, at, Verdict::Send);
+                self.reset_closed_socket(scheduler, id, Direction::Forward, at);
             }
             return Arrival::Nowhere(packet);
         }

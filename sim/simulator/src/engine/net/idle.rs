@@ -1,7 +1,7 @@
 //! Links that drop idle connections, as load balancers, firewalls and NAT gateways do.
 //!
-//! Neither end is told. The next packet on such a connection is lost, or is answered with a reset. New connections
-//! work as before.
+//! Neither end is told. The next packet on such a connection is answered with a reset, or it is lost with all its
+//! retransmissions. New connections work as before.
 
 use super::connection::Connection;
 use kafka::collections::SortedMap;
@@ -29,6 +29,11 @@ pub(crate) struct IdleTimeouts {
 }
 
 impl IdleTimeouts {
+    /// Returns whether the link has dropped a connection, and answers none of its packets.
+    pub(crate) fn is_silent(&self, id: ConnectionId) -> bool {
+        self.dropped.get(&id) == Some(&false)
+    }
+
     /// If the link has dropped a connection by the time `at`, returns whether it answers with a reset.
     #[cold]
     pub(super) fn has_dropped(&mut self, connection: &Connection, at: Time) -> Option<bool> {

@@ -109,17 +109,14 @@ impl Network {
         }
         let Some(connection) = self.connections.get(id) else { return };
         let (from, to) = connection.ends(direction);
-        if !self.idle.timeouts.is_empty()
-            && let Some(resets) = self.idle.has_dropped(connection, at)
-        {
+        let dropped =
+            if self.idle.timeouts.is_empty() { None } else { self.idle.has_dropped(connection, at) };
+        // A link that sends resets also lets the other end learn of a close.
+        if dropped == Some(true) && !matches!(packet, Packet::Close) {
             self.links.sends(from, to);
-            match packet {
-                // A link that sends resets also lets the other end learn of the close.
-                Packet::Close if resets => {}
-                _ if resets => return self.lose(scheduler, id, at),
-                _ => return,
-            }
+            return self.lose(scheduler, id, at);
         }
+        let is_recovering = connection.lanes.iter().any(|lane| lane.flow != Flow::Open);
         let lane = connection.lane(direction);
         if lane.finished {
             return;
@@ -133,8 +130,8 @@ impl Network {
             Verdict::Send | Verdict::Lose => (None, Micros::ZERO),
         };
         let parked = Parked { packet, held_by, late, cause };
-        let is_blocked = held_by.is_some() || !lane.backlog.is_empty() || lane.flow != Flow::Open;
-        if is_blocked || self.links.is_impaired(from, to) {
+        let is_blocked = held_by.is_some() || !lane.backlog.is_empty() || is_recovering;
+        if is_blocked || dropped == Some(false) || self.links.is_impaired(from, to) {
             tracing::trace!(target: "trial::net", connection = id.0, ?direction, ?verdict, packet = ?parked.packet, "waits");
             lane.backlog.push_back(parked);
             self.flush(scheduler, id, direction, at);

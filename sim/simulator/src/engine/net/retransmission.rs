@@ -47,6 +47,8 @@ pub struct Retransmission {
     pub since: Time,
     /// The time at which the timer expires next.
     pub due: Time,
+    /// Whether the receiver has the segment, so that only the acknowledgement is missing.
+    pub has_arrived: bool,
 }
 
 impl Retransmission {
@@ -56,7 +58,7 @@ impl Retransmission {
             Segment::Handshake => SYN_TIMEOUT,
             Segment::Data => SHORTEST_TIMEOUT + round_trip,
         };
-        Retransmission { segment, since: now, due: now + timeout }
+        Retransmission { segment, since: now, due: now + timeout, has_arrived: false }
     }
 
     /// Returns the timer after a retransmission that has not been acknowledged either.
@@ -73,6 +75,15 @@ impl Retransmission {
             Segment::Data => waited.min(LONGEST_TIMEOUT),
         };
         Retransmission { due: self.due + timeout, ..self }
+    }
+
+    /// Returns the timer as it is at `now`, if no retransmission has been acknowledged until then.
+    #[must_use]
+    pub fn at(mut self, now: Time) -> Retransmission {
+        while self.due <= now {
+            self = self.backed_off();
+        }
+        self
     }
 
     /// Returns whether the kernel gives up at [`Self::due`], and sends nothing more.

@@ -294,13 +294,7 @@ impl World {
     }
 
     /// Makes the link drop the connections from `opener` to `acceptor` that are idle for the time `after`.
-    pub(crate) fn drop_idle_connections(
-        &mut self,
-        opener: NodeId,
-        acceptor: NodeId,
-        after: Micros,
-        resets: bool,
-    ) {
+    pub fn drop_idle_connections(&mut self, opener: NodeId, acceptor: NodeId, after: Micros, resets: bool) {
         let id = self.fault(Code::DropIdle, opener, &[u64::from(acceptor.0), after.0, u64::from(resets)]);
         let timeout = IdleTimeout { after, resets, since: self.nodes.now };
         self.kernel.network.idle.timeouts.insert((opener, acceptor), timeout);
