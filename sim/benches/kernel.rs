@@ -202,6 +202,7 @@ fn world(nodes: usize, seed: u64, make: impl Fn(NodeId) -> Process) -> World {
     let spec = WorldSpec {
         nodes: (0..nodes).map(node).collect(),
         network: NetworkSpec::default(),
+        addresses: Default::default(),
         disks: DiskSpec::default(),
         step_cost: Micros(10),
         epoch_millis: 0,

@@ -6,6 +6,7 @@ use kafka::command::NodeCommand;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 use simulator::base::facts::{MessageFate, MessageMatch, Side, Survives};
+use simulator::engine::net::link::{Cut, CutKind};
 use simulator::engine::schedule::entropy::mix;
 use simulator::simulation::World;
 
@@ -47,7 +48,7 @@ pub fn interfere(world: &mut World, draw: u64) {
         3 => world.power_off(node(8), Survives::AnySubset),
         4 => world.pause(node(8)),
         5 => (0..NODES as u16).for_each(|node| world.resume(NodeId(node))),
-        6 => world.cut(node(8), node(16), draw & 1 << 30 != 0),
+        6 => world.cut(node(8), node(16), Cut { kind: CutKind::Silent, is_both_ways: draw & 1 << 30 != 0 }),
         7 => world.heal(node(8), node(16)),
         8 => world.reset_connections(node(8), node(16)),
         9 => world.slow_cpu(node(8), 1 + (draw >> 24) as u32 % 50),

@@ -54,6 +54,10 @@ impl Probe {
         let number = |index: usize| Time(words[index].parse().unwrap());
         match words[0] {
             "connect" => env.connect(peer(1), channel(words[2]), Host::Name(peer(1))),
+            "dial" => {
+                let host = env.hosts.configured(peer(1)).clients;
+                env.connect(peer(1), channel(words[2]), host);
+            }
             "close" => env.push(Effect::Disconnect { to: peer(1), channel: channel(words[2]) }),
             "send" | "send0" => {
                 self.calls += 1;
@@ -212,6 +216,7 @@ pub fn world_with(nodes: usize, seed: u64, network: NetworkSpec) -> World {
     let spec = WorldSpec {
         nodes: (0..nodes).map(node).collect(),
         network,
+        addresses: Default::default(),
         disks: DiskSpec::default(),
         step_cost: COST,
         epoch_millis: 1_600_000_000_000,

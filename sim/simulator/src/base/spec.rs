@@ -1,6 +1,7 @@
 //! The specification of a simulated cluster: its nodes, network and disks.
 
 use kafka::config::{BrokerConfig, ConsumerConfig, ProducerConfig};
+use kafka::endpoint::Listener;
 use kafka::era::Era;
 use kafka::ids::BrokerId;
 use kafka::metadata::features::Levels;
@@ -14,6 +15,8 @@ pub struct WorldSpec {
     pub nodes: Vec<NodeSpec>,
     /// The network between the nodes.
     pub network: NetworkSpec,
+    /// The names and addresses of the network.
+    pub addresses: AddressSpec,
     /// The disk parameters of all nodes.
     pub disks: DiskSpec,
     /// The CPU time that a node needs to handle one input, such as a request.
@@ -67,6 +70,16 @@ impl NodeKind {
     pub fn is_broker(&self) -> bool {
         matches!(self, NodeKind::Broker(_) | NodeKind::Combined(_))
     }
+
+    /// Returns the listeners of the node's process.
+    pub fn listeners(&self) -> &'static [Listener] {
+        match self {
+            NodeKind::Broker(_) => &[Listener::Clients, Listener::Brokers],
+            NodeKind::Combined(_) => &[Listener::Clients, Listener::Brokers, Listener::Controllers],
+            NodeKind::ZooKeeper | NodeKind::Controller(..) => &[Listener::Controllers],
+            NodeKind::Producer(_) | NodeKind::Consumer(_) | NodeKind::Operator | NodeKind::Admin => &[],
+        }
+    }
 }
 
 /// The parameters of all disks in a simulated cluster.
@@ -117,3 +130,58 @@ impl Default for NetworkSpec {
         NetworkSpec { latency: Micros(1000), jitter: Micros(1000), bytes_per_second: None }
     }
 }
+
+/// How names are resolved, what servers advertise, and what happens at an address that no machine has.
+#[derive(Copy, Clone, Debug)]
+pub struct AddressSpec {
+    /// How long a process keeps the addresses of a name (`networkaddress.cache.ttl`).
+    pub cache: Micros,
+    /// How long a process remembers a failed lookup (`networkaddress.cache.negative.ttl`).
+    pub negative_cache: Micros,
+    /// The time until DNS has a new address.
+    pub dns_delay: Micros,
+    /// What a sender gets from an address that no machine has.
+    pub vacant: Vacant,
+    /// What all servers advertise at first.
+    pub advertised: HostKinds,
+}
+
+impl Default for AddressSpec {
+    fn default() -> Self {
+        AddressSpec {
+            cache: Micros::from_millis(30_000),
+            negative_cache: Micros::from_millis(10_000),
+            dns_delay: Micros::ZERO,
+            vacant: Vacant::Silent,
+            advertised: HostKinds::default(),
+        }
+    }
+}
+
+/// What a sender gets from an address that no machine has.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Vacant {
+    /// Nothing.
+    Silent,
+    /// RST.
+    Reset,
+    /// ICMP's "unreachable", once ARP has given up.
+    Unreachable,
+}
+
+/// The kind of host that a server advertises on a listener.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
+pub enum HostKind {
+    /// The DNS name of its machine.
+    #[default]
+    Name,
+    /// The address that its machine has when the process starts.
+    Address,
+    /// An address that follows the node.
+    Stable,
+    /// 127.0.0.1.
+    Localhost,
+}
+
+/// The kind of host for each listener, indexed by [`Listener`].
+pub type HostKinds = [HostKind; 3];

@@ -91,6 +91,10 @@ pub enum Needs {
     /// The scenario step has an effect only if the consumer application on one of the given nodes then receives a
     /// record from `poll`.
     Input(Vec<NodeId>),
+    /// The step has an effect only if this node has started more often than this number.
+    Start(NodeId, u32),
+    /// The step has an effect only if a process looks up a name from the first time until the second.
+    Lookup(Time, Time),
     /// The step has an effect only if more logins of this user fail than this number.
     Login(String, u64),
     /// The scenario step gave a command to this process, but the process died before it could execute the command. The
@@ -310,6 +314,11 @@ impl Runner<'_> {
                 .links
                 .is_silent(*watch)
                 .then(|| "no message was sent on the affected network links".to_owned()),
+            Needs::Start(node, life) => (self.world.nodes.slot(*node).life == *life)
+                .then(|| format!("{process} did not start after the step", process = name(node))),
+            Needs::Lookup(from, until) => (!network.addresses.dns.was_needed(*from..*until)).then(|| {
+                "no process looked up a name during the outage; open connections need none".to_owned()
+            }),
             Needs::Login(user, before) => (self.world.failed_logins(user) == *before)
                 .then(|| format!("{user} did not try to log in afterwards")),
             Needs::Work(_) => {

@@ -45,12 +45,12 @@ impl World {
                 self.send(id, (node, to, channel), packet, leaves);
             }
             Effect::Reply { to, response } => self.reply(node, id, leaves, to, response),
-            Effect::Connect { to, channel, .. } => {
+            Effect::Connect { to, channel, address } => {
                 assert!(
                     usize::from(to.0) < self.nodes.slots.len(),
                     "{node} connects to {to}, which does not exist"
                 );
-                let connection = network.connect(scheduler, node, to, channel, leaves);
+                let connection = network.connect(scheduler, (node, to, channel), address, leaves);
                 let gives_up = leaves + connect_timeout(self.nodes.slot(node));
                 scheduler.schedule(gives_up, 0, id, Pending::ConnectTimeOut(connection));
             }
@@ -110,14 +110,15 @@ impl World {
             });
         }
         let network = &mut self.kernel.network;
-        let Some((connection, alive)) = network.call(node, to, channel, expects_answer.then_some(call))
+        let Some((connection, server, alive)) =
+            network.call(node, to, channel, expects_answer.then_some(call))
         else {
             if expects_answer {
                 self.push_to_inbox(node, id, leaves, Work::NotSent(call));
             }
             return;
         };
-        self.transmit_request(id, (node, to, channel), (connection, alive), packet, leaves);
+        self.transmit_request(id, (node, server, channel), (connection, alive), packet, leaves);
     }
 
     /// Sends a request from `node` to `to`, unless an injected fault takes it or its connection is not `alive`.
@@ -254,6 +255,7 @@ impl World {
         let at =
             if machine.server.is_some() { self.nodes.now } else { self.nodes.now.max(machine.busy_until) };
         network.process_gone(scheduler, node, at, how == LifeEvent::LostPower);
+        network.addresses.on_end(node, self.nodes.now);
         if let Some(reason) = exit.filter(|reason| *reason != ExitReason::ShutDown) {
             self.note_halt(node, super::halts::Cause::Exit(reason));
         }

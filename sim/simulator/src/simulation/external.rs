@@ -10,9 +10,9 @@
 use crate::base::facts::{EventId, Fact, MessageEvent};
 use crate::base::nodes::{ALL_CLIENTS, NodeSlot, Process, Status, client_node_name};
 use crate::base::spec::WorldSpec;
-use crate::engine::kernel::ExternalEvent;
 use crate::engine::kernel::encoding::{self, EventKind};
 use crate::engine::kernel::machine::Machine;
+use crate::engine::kernel::{ExternalEvent, Kernel};
 use crate::engine::net::connection::OpenerEnd;
 use crate::engine::schedule::work::{Item, Work};
 use crate::simulation::World;
@@ -115,21 +115,28 @@ impl World {
 
     /// Opens a connection from an external node to a broker. Requests can be sent at once, and wait behind the SYN.
     /// `certified` is the user that the client's certificate names.
+    ///
+    /// The real client knows only a port of the gateway. So this looks up the host that the broker advertises, with the
+    /// cache of the external node, and the connection leads wherever that address does.
     pub fn connect_external(
         &mut self,
         node: NodeId,
         broker: NodeId,
         certified: Option<Arc<str>>,
     ) -> ConnectionId {
-        let connection =
-            self.kernel.network.connect_external(&mut self.kernel.scheduler, node, broker, self.nodes.now);
-        self.configure_broker(broker, |broker| broker.accept(connection, certified.clone()));
+        let (Kernel { network, scheduler, .. }, now) = (&mut self.kernel, self.nodes.now);
+        let host = network.addresses.known_hosts(broker).clients;
+        let address = network.addresses.dns.look_up(node, host, now).first().copied();
+        let connection = network.connect_external(scheduler, (node, broker), address, now);
+        let acceptor = network.connections.acceptor(connection).expect("the connection is new");
+        let server = if self.nodes.broker(acceptor).is_some() { acceptor } else { broker };
+        self.configure_broker(server, |broker| broker.accept(connection, certified.clone()));
         connection
     }
 
     /// Returns the broker of a connection that an external node has just opened.
     pub fn broker_of_external(&self, connection: ConnectionId) -> NodeId {
-        self.kernel.network.connections.acceptor(connection).expect("the connection is new")
+        self.kernel.network.connections.find(connection).expect("the connection is new").wanted
     }
 
     /// Opens a further connection of an external node, which has the user of its connection `original`.
@@ -215,7 +222,7 @@ impl World {
     pub(super) fn handle_external(&mut self, node: NodeId, item: Item) -> Option<EventId> {
         match item.work {
             Work::Response { connection, call, response } => {
-                let (from, _) = self.kernel.network.as_opened(connection)?;
+                let from = self.kernel.network.connections.acceptor(connection)?;
                 self.kernel.network.complete_call(connection, call).then_some(())?;
                 let event = self.begin(EventKind::Response, node, item.cause, connection.0);
                 encoding::response(&mut self.kernel.hash, &response);

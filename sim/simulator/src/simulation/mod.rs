@@ -161,7 +161,7 @@ impl World {
                 process,
             });
         }
-        let mut network = Network::new(count, &spec.network);
+        let mut network = Network::new(spec);
         let apart = |index: &usize| matches!(spec.nodes[*index].kind, NodeKind::Controller(..));
         network.rules.controllers = (0..count).filter(apart).map(|index| NodeId(index as u16)).collect();
         World {

@@ -9,6 +9,7 @@ use crate::engine::kernel::machine::{NodeEntropy, Spin};
 use crate::engine::kernel::probe::Category;
 use crate::engine::kernel::{Kernel, host};
 use crate::engine::load::{Delays, Inbound, Step};
+use crate::engine::net::addresses::HostsOfNode;
 use crate::engine::net::{Arrival, Loss, ends};
 use crate::engine::schedule::queue::Key;
 use crate::engine::schedule::scheduler::Pending;
@@ -123,11 +124,13 @@ impl World {
             }
             Pending::Retransmission(id, direction) => {
                 let Kernel { network, scheduler, machines, .. } = &mut self.kernel;
+                network.route(id, self.nodes.now);
                 let receiver = network.connections.get(id)?.ends(direction).1;
                 let has_power = machines[usize::from(receiver.0)].powered;
                 network.retransmit(scheduler, (id, direction), has_power, self.nodes.now);
                 None
             }
+            Pending::ChangeOfReach => Some(self.on_change_of_reach(cause)),
             Pending::ConnectTimeOut(id) => {
                 let now = self.nodes.now;
                 if !self.kernel.network.time_out(&mut self.kernel.scheduler, id, now) {
@@ -153,14 +156,20 @@ impl World {
         let Kernel { network, scheduler, machines, .. } = &mut self.kernel;
         let connection = network.connections.get(id)?;
         let receiver = connection.ends(direction).1;
-        let channel = connection.channel;
+        let (channel, wanted) = (connection.channel, connection.wanted);
+        // The receiver may have left its address while the packet was on its way.
+        let is_there = connection.lane(direction).dead_end.is_none();
+        let lacks_listener = || {
+            receiver != wanted
+                && !network.addresses.has_listener(receiver, network.addresses.listener_of(channel))
+        };
         let is_shutting_down = || {
             machines[usize::from(receiver.0)].server.as_ref().is_some_and(|server| server.refuses(channel))
         };
         let is_closed = matches!(packet, crate::engine::packet::Packet::Syn)
-            && (self.nodes.is_closed(receiver, channel) || is_shutting_down());
+            && (self.nodes.is_closed(receiver, channel) || is_shutting_down() || lacks_listener());
         let machine = ends::Machine {
-            powered: machines[usize::from(receiver.0)].powered,
+            powered: is_there && machines[usize::from(receiver.0)].powered,
             listens: self.nodes.slots[usize::from(receiver.0)].status != Status::Down && !is_closed,
         };
         if tracing_log::is_on() {
@@ -289,10 +298,11 @@ impl World {
                 }
                 self.checks.history.deleted.on_arrival(node, (connection, call), &response);
                 if self.is_watched() {
-                    let (from, _) = self
+                    let from = self
                         .kernel
                         .network
-                        .as_opened(connection)
+                        .connections
+                        .acceptor(connection)
                         .expect("the connection of a delivered response is open");
                     let event = MessageEvent::Arrived;
                     let fact = Fact::Response { to: node, response: &response, event };
@@ -397,19 +407,21 @@ impl World {
         let network = &mut self.kernel.network;
         let new = network.notify_connected(connection);
         let (to, channel) = new.or_else(|| network.as_opened(connection))?;
+        let server = network.connections.acceptor(connection).expect("the connection is open");
         let is_client =
             self.nodes.slot(node).process.is_client() || self.nodes.slot(node).process.is_admin_client();
-        let is_delayed = self.nodes.slot(to).status == Status::Paused
-            || self.kernel.machines[usize::from(to.0)].server.is_some();
+        let is_delayed = self.nodes.slot(server).status == Status::Paused
+            || self.kernel.machines[usize::from(server.0)].server.is_some();
         let event = if new.is_some() && is_client && is_delayed {
-            self.give(to, cause, Work::Greet(connection));
+            self.give(server, cause, Work::Greet(connection));
             ChannelEvent::Accepted
         } else {
-            let transaction_version = self.nodes.broker(to).map_or(0, |broker| broker.transaction_version());
+            let transaction_version =
+                self.nodes.broker(server).map_or(0, |broker| broker.transaction_version());
             ChannelEvent::Connected {
-                peer: self.nodes.slot(to).era.clone(),
+                peer: self.nodes.slot(server).era.clone(),
                 transaction_version,
-                answered_by: to,
+                answered_by: server,
             }
         };
         Some(self.channel_event(EventKind::Connected, node, cause, to, channel, event))
@@ -419,6 +431,10 @@ impl World {
     pub(crate) fn start_process(&mut self, node: NodeId, cause: EventId) -> EventId {
         let index = usize::from(node.0);
         self.reset_threads(node);
+        if self.kernel.network.addresses.of(node).is_none() {
+            self.move_to(node, self.kernel.network.addresses.unused());
+        }
+        self.kernel.network.addresses.on_start(node, self.nodes.now);
         let machine = &mut self.kernel.machines[index];
         let slot = &mut self.nodes.slots[index];
         assert!(slot.status == Status::Down, "{} is already running", slot.name);
@@ -465,7 +481,16 @@ impl World {
         let index = usize::from(node.0);
         let (now, counts_logins) = (self.nodes.now, self.counts_failed_logins());
         let Kernel {
-            scheduler, machines, scratch, step_cost, probe, changes, decided_checks, signals, ..
+            scheduler,
+            network,
+            machines,
+            scratch,
+            step_cost,
+            probe,
+            changes,
+            decided_checks,
+            signals,
+            ..
         } = &mut self.kernel;
         let machine = &mut machines[index];
         let slot = &mut self.nodes.slots[index];
@@ -496,7 +521,7 @@ impl World {
                 now,
                 wall,
                 disk,
-                hosts: &mut kafka::endpoint::FixedHosts,
+                hosts: &mut HostsOfNode { addresses: &mut network.addresses, node, now },
                 entropy: &mut NodeEntropy {
                     entropy: &scheduler.entropy,
                     node,

@@ -68,7 +68,7 @@ pub(super) fn heal(cluster: &Cluster, shape: &Shape) -> Vec<Step> {
         let controller = node(&name);
         last.extend(Fault::slow_cpu(&controller, 1).end);
         last.extend(Fault::slow_disk(&controller, 1).end);
-        last.extend([Step::Resume(controller.clone()), Step::Restart(controller)]);
+        last.extend([Step::Resume(controller.clone()), Step::restart(controller)]);
     }
     last
 }

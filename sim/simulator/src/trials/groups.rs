@@ -130,7 +130,7 @@ const JOINED: Span = Span(Micros(30_000_000));
 pub fn heal(shape: &Shape) -> Vec<Step> {
     let mut steps = Vec::new();
     for (name, wants) in &shape.members {
-        steps.extend([Step::Resume(node(name)), Step::Restart(node(name)), processing(name, 1)]);
+        steps.extend([Step::Resume(node(name)), Step::restart(node(name)), processing(name, 1)]);
         steps.extend([Step::PollAgain(by(name)), subscription(name, wants.clone())]);
     }
     if !shape.members.is_empty() {

@@ -64,10 +64,10 @@ pub fn final_steps(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
     // restart the brokers a second time, after that session has expired.
     let restarted = core(draws, shape);
     for wait in [Some(shape.session.0 + 1_000_000), None] {
-        last.extend(restarted.iter().cloned().map(Step::Restart));
+        last.extend(restarted.iter().cloned().map(Step::restart));
         last.extend(wait.map(|micros| Step::RunFor(Span(Micros(micros)))));
     }
-    last.extend(shape.producers.iter().map(|(name, _)| Step::Restart(node(name))));
+    last.extend(shape.producers.iter().map(|(name, _)| Step::restart(node(name))));
     last.extend(groups::heal(shape));
     last.extend(transactions::heal(shape));
     last.push(Step::RunFor(Span(recovery_time(shape, has(|step| matches!(step, Step::Drop(_)))))));

@@ -63,7 +63,7 @@ fn common_cluster(random: &Random, era: &Era, profile: Profile) -> (Cluster, Sha
         jitter: random
             .weighed(&[(None, 3), (Some(5_000), 2), (Some(20_000), 2), (Some(100_000), 1)])
             .map(|us| Span(Micros(us))),
-        bandwidth: None,
+        ..Network::default()
     };
     let controller_at = random.up_to(u64::from(brokers) - 1) as u32;
     let cluster = Cluster {
@@ -79,6 +79,7 @@ fn common_cluster(random: &Random, era: &Era, profile: Profile) -> (Cluster, Sha
         topics,
         clients_create_topics: None,
         network,
+        advertise: Default::default(),
         disks: disks(random, profile),
         consumers: ClientSpec::default(),
         clients: clients_of(random, era, &mut shape),

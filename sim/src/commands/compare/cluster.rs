@@ -143,6 +143,7 @@ pub(super) fn spec(recording: &Recording, first: i32) -> (WorldSpec, NodeId, Nod
     let spec = WorldSpec {
         nodes,
         network,
+        addresses: Default::default(),
         disks,
         step_cost: STEP_COST,
         epoch_millis: EPOCH_MILLIS,

@@ -78,8 +78,8 @@ pub(super) fn add_margins<C: Executor>(bench: &mut Bench<'_, C>) {
 pub(super) fn wait_for_exits<C: Executor>(bench: &mut Bench<'_, C>) {
     for index in (0..bench.plan().steps.len()).rev() {
         let mut plan = bench.plan().clone();
-        let Some(Step::Restart(node)) = plan.steps.get(index) else { continue };
-        let exit = wait_for(Condition::Not(Box::new(Condition::Alive(node.clone()))));
+        let Some(Step::Restart(restart)) = plan.steps.get(index) else { continue };
+        let exit = wait_for(Condition::Not(Box::new(Condition::Alive(restart.node.clone()))));
         let earlier = &plan.steps[..index];
         if earlier.iter().any(|step| matches!(step, Step::Shutdown(_))) && earlier.last() != Some(&exit) {
             plan.steps.insert(index, exit);

@@ -5,6 +5,7 @@ use kafka::ids::NodeId;
 use kafka::time::Time;
 use simulator::base::nodes::is_feeder;
 use simulator::causes::slice::is_fault;
+use simulator::language::grammar::step::restarts::Restart;
 use simulator::language::grammar::step::{Respond, Step};
 use simulator::language::grammar::step_words::in_words;
 use simulator::language::grammar::words::{Role, Span};
@@ -58,7 +59,7 @@ impl Faults {
         };
         let node = |role: &Role| nodes(std::slice::from_ref(role));
         let end = match step.bare() {
-            Step::Restart(role) | Step::Resume(role) => {
+            Step::Restart(Restart { node: role, .. }) | Step::Resume(role) => {
                 let started = node(role);
                 let is_started =
                     |fault: &Fault| matches!(&fault.end, End::Start(down) if covers(cluster, &started, down));

@@ -102,6 +102,7 @@ impl Support<'_> {
             ("features", "`kraft.version` 1", has_dynamic_quorum),
             ("disks", "the journal `strict`", cluster.disks.journal == JournalWord::Strict),
             ("disks", "the key `flush`", cluster.disks.flush.is_some()),
+            ("advertise", "the key `advertise`", cluster.advertise != Default::default()),
         ];
         let present = keys.into_iter().filter(|(.., is_present)| *is_present);
         let mut all = Vec::from_iter(present.map(|(key, what, _)| (path.name(key), refusal(what))));
@@ -266,9 +267,19 @@ impl Support<'_> {
             InvalidatePassword(_) | RestorePassword(_) | ExpireUserSessions(_) => Ok(()),
             Machines(given) => machines(given),
 
-            Kill(_) | Shutdown(_) | Restart(_) | Pause(_) | Resume(_) => Ok(()),
+            Kill(_) | Shutdown(_) | Pause(_) | Resume(_) => Ok(()),
+            Restart(restart) => refuse_any(&[
+                ("the key `address`", restart.address.is_some()),
+                ("the key `ready_after`", restart.ready_after.is_some()),
+            ]),
+            Advertise(_) | DnsOutage(_) => Err(refusal(&format!("the step `{verb}`"))),
+            Cut(cut) if cut.listener.is_some() => Err(refusal("the key `listener`")),
             Fence(_) | ExpireSession(_) | LoseBroker(_) => Ok(()),
-            RollingRestart(roll) => changes(&roll.settings),
+            RollingRestart(roll) => refuse_any(&[
+                ("the key `address`", roll.address.is_some()),
+                ("the key `ready_after`", roll.ready_after.is_some()),
+            ])
+            .and(changes(&roll.settings)),
             RestartWith(restart) => changes(&restart.settings),
             StepClock(_) | SkewClock(_) | SyncClock(_) => Ok(()),
             Age(_) => {

@@ -192,7 +192,7 @@ impl Machines {
                 let condition = Condition::Not(Box::new(Condition::Alive(node(broker))));
                 let until_down =
                     Step::RunUntil(RunUntil { condition, within: Some(Span(steps::seconds(60))) });
-                vec![Step::Shutdown(node(broker).into()), until_down, wait(), Step::Restart(node(broker))]
+                vec![Step::Shutdown(node(broker).into()), until_down, wait(), Step::restart(node(broker))]
             }
             Kind::Fence => vec![Step::Fence(node(broker)), wait()],
             Kind::PowerOff => restart_after(&[power_off()]),
@@ -229,7 +229,7 @@ impl Machines {
             }
             Kind::MoveController => vec![Step::DeleteZnode("/controller".to_owned()), wait()],
             Kind::KillController => {
-                vec![Step::Kill(node(&controller())), wait(), Step::Restart(node(&controller()))]
+                vec![Step::Kill(node(&controller())), wait(), Step::restart(node(&controller()))]
             }
             Kind::PauseController => pause(&controller()),
             Kind::IsolateController => isolate(&controller()),

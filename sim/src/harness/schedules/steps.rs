@@ -72,7 +72,7 @@ pub fn restart(name: &str, has_zookeeper_session: bool) -> Vec<Step> {
     if has_zookeeper_session {
         steps.extend([Step::ExpireSession(node(name)), wait(Micros::from_millis(100))]);
     }
-    steps.push(Step::Restart(node(name)));
+    steps.push(Step::restart(node(name)));
     steps
 }
 

@@ -58,7 +58,7 @@ impl Cluster<'_> {
     /// Starts a process that is down. A consumer's application subscribes again.
     #[track_caller]
     pub fn restart(&mut self, node: impl Display) {
-        self.hit_process(node, ProcessFault::Restart, Step::Restart);
+        self.hit_process(node, ProcessFault::Restart, Step::restart);
     }
 
     /// Freezes a process, as SIGSTOP or a long garbage collection does.

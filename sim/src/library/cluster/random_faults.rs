@@ -311,7 +311,8 @@ impl Cluster<'_> {
             Step::Kill(node) | Step::Pause(node) => stops = Some(self.resolve(node)),
             Step::Shutdown(shutdown) => stops = Some(self.resolve(&mut shutdown.node)),
             Step::PowerOff(power_off) => stops = Some(self.resolve(&mut power_off.node)),
-            Step::Restart(node) | Step::Resume(node) if !agenda.stopped.contains(node) => return,
+            Step::Restart(restart) if !agenda.stopped.contains(&restart.node) => return,
+            Step::Resume(node) if !agenda.stopped.contains(node) => return,
             _ => {}
         }
         let words = in_words(&step);
@@ -375,7 +376,7 @@ impl Cluster<'_> {
 /// Returns the step that puts a node back into service, unless it is running.
 fn remedy_for(node: &Role, view: DrivenView<'_>) -> Option<Step> {
     match view.world.nodes.slot(view.cluster().find(node).ok()?).status {
-        Status::Down => Some(Step::Restart(node.clone())),
+        Status::Down => Some(Step::restart(node.clone())),
         Status::Paused => Some(Step::Resume(node.clone())),
         Status::Up => None,
     }

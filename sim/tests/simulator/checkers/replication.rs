@@ -306,6 +306,7 @@ fn spec_with_producer() -> WorldSpec {
     WorldSpec {
         nodes: filler.chain([node("producer-1", NodeKind::Producer(config))]).collect(),
         network: NetworkSpec::default(),
+        addresses: Default::default(),
         disks: DiskSpec::default(),
         step_cost: kafka::time::Micros(10),
         epoch_millis: 0,

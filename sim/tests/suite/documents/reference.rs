@@ -63,7 +63,7 @@ const STEP_SECTIONS: &[Section] = &[
     Section { heading: "Clocks", examples: &["clocks"], starts: &["step_clock", "age"] },
     Section {
         heading: "Network links",
-        examples: &["network-links", "idle-connections"],
+        examples: &["network-links", "idle-connections", "addresses"],
         starts: &["cut", "drop_idle"],
     },
     Section { heading: "Messages", examples: &["messages"], starts: &["hold"] },

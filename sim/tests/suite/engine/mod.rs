@@ -1,5 +1,6 @@
 //! Tests the simulated hardware in whole clusters: time, the network, disks and threads.
 
+pub mod addresses;
 pub mod determinism;
 pub mod disk_faults;
 pub mod disk_model;

@@ -1,5 +1,6 @@
 //! Tests how a run sets up its cluster and executes its steps.
 
+pub mod addresses;
 pub mod applications;
 pub mod client_expectations;
 pub mod cluster_setup;

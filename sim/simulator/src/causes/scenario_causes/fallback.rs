@@ -132,7 +132,7 @@ impl Fallback<'_> {
             let node = Role::Node(slot.name.to_string());
             match slot.status {
                 Status::Paused => ends.push(Step::Resume(node)),
-                Status::Down if matches!(*slot.process, Process::Broker(_)) => ends.push(Step::Restart(node)),
+                Status::Down if matches!(*slot.process, Process::Broker(_)) => ends.push(Step::restart(node)),
                 Status::Down | Status::Up => {}
             }
         }

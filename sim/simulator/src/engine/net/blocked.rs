@@ -202,12 +202,16 @@ impl Network {
     }
 
     /// Returns what the link does with a segment of a connection, apart from losing a share of them.
-    fn usual_passage(&mut self, (id, direction): (ConnectionId, Direction), segment: Segment) -> Passage {
+    fn usual_passage(&self, (id, direction): (ConnectionId, Direction), segment: Segment) -> Passage {
         if self.idle.is_silent(id) {
             return Passage::Dropped;
         }
-        let (from, to) = self.existing(id).ends(direction);
-        Passage::of(segment, self.links.cut_kind(from, to), self.links.cut_kind(to, from))
+        let connection = self.connections.find(id).expect("the caller checked that the connection exists");
+        Passage::of(
+            segment,
+            self.cut_on(connection, direction),
+            self.cut_on(connection, direction.opposite()),
+        )
     }
 
     fn passage(

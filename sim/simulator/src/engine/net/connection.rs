@@ -14,6 +14,7 @@
 use super::retransmission::{Retransmission, Segment};
 use crate::base::facts::{EventId, MessageRuleId};
 use crate::engine::packet::{Direction, Packet};
+use kafka::endpoint::Address;
 use kafka::ids::{CallId, ConnectionId, NodeId};
 use kafka::node::Channel;
 use kafka::time::{Micros, Time};
@@ -49,7 +50,12 @@ pub struct Connection {
     pub id: ConnectionId,
     /// The node that opened the connection.
     pub opener: NodeId,
-    /// The node that accepts the connection.
+    /// The node that the opener wants to reach. Its effects and inputs name the connection by this node.
+    pub wanted: NodeId,
+    /// The address to which the opener connects. `None` if its lookup has failed.
+    pub address: Option<Address>,
+    /// The node that accepts the connection. While nobody has the address, this is the wanted node: see
+    /// [`Connection::reaches`].
     pub acceptor: NodeId,
     /// What the client uses this connection for ([`Channel`]), for example Raft traffic. A client keeps a separate
     /// connection to the same server for each channel.
@@ -105,6 +111,8 @@ pub struct Lane {
     pub backlog: VecDeque<Parked>,
     /// The state of the sending socket.
     pub flow: Flow,
+    /// The address to which the packets go, if it does not lead to the other end.
+    pub dead_end: Option<Address>,
 }
 
 /// The state of the socket that sends in one direction of a connection.
@@ -158,12 +166,14 @@ impl Parked {
 }
 
 impl Connection {
-    /// Creates a connection in the `Opening` state.
-    pub fn new(id: ConnectionId, opener: NodeId, acceptor: NodeId, channel: Channel) -> Connection {
+    /// Creates a connection in the `Opening` state, to the first address of `wanted`.
+    pub fn new(id: ConnectionId, opener: NodeId, wanted: NodeId, channel: Channel) -> Connection {
         Connection {
             id,
             opener,
-            acceptor,
+            wanted,
+            address: Some(Address::first_of(wanted)),
+            acceptor: wanted,
             channel,
             opener_end: OpenerEnd::Opening,
             established: false,
@@ -244,7 +254,7 @@ const SLOT_BITS: u32 = 16;
 
 impl Connections {
     /// Adds a connection.
-    pub fn open(&mut self, opener: NodeId, acceptor: NodeId, channel: Channel) -> ConnectionId {
+    pub fn open(&mut self, opener: NodeId, wanted: NodeId, channel: Channel) -> ConnectionId {
         let slot = self.free.pop().unwrap_or_else(|| {
             self.slots.push(Slot::default());
             u16::try_from(self.slots.len() - 1)
@@ -252,7 +262,7 @@ impl Connections {
         });
         let entry = &mut self.slots[usize::from(slot)];
         let id = ConnectionId(u32::from(entry.uses) << SLOT_BITS | u32::from(slot));
-        entry.connection = Some(Connection::new(id, opener, acceptor, channel));
+        entry.connection = Some(Connection::new(id, opener, wanted, channel));
         id
     }
 
@@ -264,10 +274,15 @@ impl Connections {
         (connection.id == id).then_some(connection)
     }
 
+    /// Returns a connection for reading, or `None` if it has been removed.
+    pub fn find(&self, id: ConnectionId) -> Option<&Connection> {
+        let connection = self.slots.get((id.0 & ((1 << SLOT_BITS) - 1)) as usize)?.connection.as_ref()?;
+        (connection.id == id).then_some(connection)
+    }
+
     /// Returns the node that has accepted a connection, or `None` if that has been removed.
     pub(crate) fn acceptor(&self, id: ConnectionId) -> Option<NodeId> {
-        let connection = self.slots.get((id.0 & ((1 << SLOT_BITS) - 1)) as usize)?.connection.as_ref()?;
-        (connection.id == id).then_some(connection.acceptor)
+        self.find(id).map(|connection| connection.acceptor)
     }
 
     /// Removes a connection from the table if it has ended on both sides and none of its requests is waiting for a

@@ -6,8 +6,9 @@ use super::connection::{AcceptorEnd, Connection, OpenerEnd, Serving};
 use super::rules::Verdict;
 use crate::base::facts::EventId;
 use crate::engine::packet::{Direction, Packet};
-use crate::engine::schedule::scheduler::Scheduler;
+use crate::engine::schedule::scheduler::{Pending, Scheduler};
 use crate::engine::schedule::work::Work;
+use kafka::endpoint::Address;
 use kafka::ids::{CallId, ConnectionId, NodeId};
 use kafka::node::{Channel, ReplyTo};
 use kafka::time::Time;
@@ -62,21 +63,20 @@ pub enum Replied {
 }
 
 impl Network {
-    /// Starts to open a TCP connection from the node `opener` to the node `to`. The [`Channel`] says what the
-    /// connection is used for. The SYN packet is sent at time `at`.
+    /// Starts to open a TCP connection from the node `opener` to an address, at which it expects the node `to`. The
+    /// [`Channel`] says what the connection is used for. The SYN packet is sent at time `at`.
     pub(crate) fn connect(
         &mut self,
         scheduler: &mut Scheduler,
-        opener: NodeId,
-        to: NodeId,
-        channel: Channel,
+        (opener, to, channel): (NodeId, NodeId, Channel),
+        address: Option<Address>,
         at: Time,
     ) -> ConnectionId {
         let open = self.find(opener, to, channel);
         assert!(open.is_none(), "{opener} opens {channel:?} to {to}, which is already open or opening");
         let id = self.connections.open(opener, to, channel);
         self.channels[usize::from(opener.0)].push((to, channel, id));
-        self.transmit(scheduler, id, Direction::Forward, Packet::Syn, at, Verdict::Send);
+        self.send_syn(scheduler, id, address, at);
         id
     }
 
@@ -84,14 +84,28 @@ impl Network {
     pub(crate) fn connect_external(
         &mut self,
         scheduler: &mut Scheduler,
-        opener: NodeId,
-        to: NodeId,
+        (opener, to): (NodeId, NodeId),
+        address: Option<Address>,
         at: Time,
     ) -> ConnectionId {
         let id = self.connections.open(opener, to, Channel::Data);
         self.notify_connected(id);
-        self.transmit(scheduler, id, Direction::Forward, Packet::Syn, at, Verdict::Send);
+        self.send_syn(scheduler, id, address, at);
         id
+    }
+
+    /// Sends the first SYN of a new connection. Without an address, the attempt fails on the opener's own machine.
+    fn send_syn(&mut self, scheduler: &mut Scheduler, id: ConnectionId, address: Option<Address>, at: Time) {
+        let connection = self.connections.get(id).expect("the connection is new");
+        connection.address = address;
+        if address.is_none() {
+            connection.lane(Direction::Forward).abort();
+            let error =
+                Pending::Packet { connection: id, direction: Direction::Backward, packet: Packet::Refused };
+            return scheduler.schedule(at, 0, scheduler.cause, error);
+        }
+        self.route(id, at);
+        self.transmit(scheduler, id, Direction::Forward, Packet::Syn, at, Verdict::Send);
     }
 
     /// Closes a real client's end of a connection. The client no longer waits for any response.
@@ -116,8 +130,8 @@ impl Network {
     /// Finds the open connection on which the client node `opener` can send a request to the server node `to`. If the
     /// request expects a response, `call` is its id, which is added to the connection's in-flight requests.
     ///
-    /// Returns the connection id and a flag that is false if the client's machine already knows that the connection is
-    /// broken. Returns `None` if there is no open connection.
+    /// Returns the connection id, the node that has accepted it, and a flag that is false if the client's machine
+    /// already knows that the connection is broken. Returns `None` if there is no open connection.
     #[inline]
     pub(crate) fn call(
         &mut self,
@@ -125,7 +139,7 @@ impl Network {
         to: NodeId,
         channel: Channel,
         call: Option<CallId>,
-    ) -> Option<(ConnectionId, bool)> {
+    ) -> Option<(ConnectionId, NodeId, bool)> {
         let id = self.find(opener, to, channel)?;
         let connection = self.connections.get(id).expect("every open channel has a TCP connection");
         if connection.opener_end != OpenerEnd::Open {
@@ -138,7 +152,7 @@ impl Network {
             );
             connection.outstanding.push_back(call);
         }
-        Some((id, !connection.broken))
+        Some((id, connection.acceptor, !connection.broken))
     }
 
     /// Closes a connection from the client's side.
@@ -206,9 +220,14 @@ impl Network {
             connection.acceptor
         );
         if connection.acceptor_end == AcceptorEnd::Open {
-            self.transmit(scheduler, id, Direction::Backward, Packet::Close, at, Verdict::Send);
+            self.send_fin_of_acceptor(scheduler, id, at);
             self.acceptor_gone(id);
         }
+    }
+
+    /// Tells the opener that the server closes a connection.
+    pub(crate) fn send_fin_of_acceptor(&mut self, scheduler: &mut Scheduler, id: ConnectionId, at: Time) {
+        self.transmit(scheduler, id, Direction::Backward, Packet::Close, at, Verdict::Send);
     }
 
     /// Closes the server's end of a connection and discards the packets that wait there.
@@ -240,7 +259,7 @@ impl Network {
         };
         for id in self.connections.ids(accepted) {
             if !silently {
-                self.transmit(scheduler, id, Direction::Backward, Packet::Close, at, Verdict::Send);
+                self.send_fin_of_acceptor(scheduler, id, at);
             }
             self.acceptor_gone(id);
         }
@@ -422,7 +441,7 @@ impl Network {
             return None;
         }
         connection.opener_end = OpenerEnd::Open;
-        Some((connection.acceptor, connection.channel))
+        Some((connection.wanted, connection.channel))
     }
 
     /// Sends the ApiVersions response to a client that connected while the server process was paused. The server's
@@ -443,7 +462,7 @@ impl Network {
             return None;
         }
         connection.opener_end = OpenerEnd::Closed;
-        let (opener, peer) = (connection.opener, (connection.acceptor, connection.channel));
+        let (opener, peer) = (connection.opener, (connection.wanted, connection.channel));
         self.forget_channel(opener, id);
         self.connections.reap(id);
         Some(peer)
@@ -461,7 +480,7 @@ impl Network {
             return Loss::Nothing;
         }
         connection.opener_end = OpenerEnd::Closed;
-        let (opener, to, channel) = (connection.opener, connection.acceptor, connection.channel);
+        let (opener, to, channel) = (connection.opener, connection.wanted, connection.channel);
         self.forget_channel(opener, id);
         self.connections.reap(id);
         Loss::Channel(to, channel)
@@ -481,11 +500,11 @@ impl Network {
         is_next
     }
 
-    /// Returns a connection's server node and purpose ([`Channel`]), or `None` if the client's end of the connection is
-    /// not open.
+    /// Returns the node that a connection's opener wants and its purpose ([`Channel`]), or `None` if the client's end
+    /// is not open.
     pub(crate) fn as_opened(&mut self, id: ConnectionId) -> Option<(NodeId, Channel)> {
         let connection = self.connections.get(id)?;
-        (connection.opener_end == OpenerEnd::Open).then_some((connection.acceptor, connection.channel))
+        (connection.opener_end == OpenerEnd::Open).then_some((connection.wanted, connection.channel))
     }
 
     /// Returns a connection's client node and purpose ([`Channel`]), or `None` if the server's end of the connection is

@@ -1,5 +1,8 @@
 //! The simulated network: TCP connections over links. A link has a latency and a bandwidth, and can be cut.
 //!
+//! A node connects to an address, which it has from [`dns`] or from its metadata. [`addresses`] knows who answers
+//! there, and [`reach`] says why a node does not reach the one that it wants.
+//!
 //! How a message travels:
 //!
 //! 1. The message is sent when the sending process finishes handling its current event (`Network::transmit`).
@@ -23,27 +26,35 @@
 //!
 //! Not simulated: TCP windows, and keep-alive, whose first probe comes after two hours.
 
+pub mod addresses;
 pub mod blocked;
 pub mod connection;
+pub mod dns;
 pub mod ends;
 pub(crate) mod idle;
 pub mod link;
+pub mod listener_cuts;
+pub mod reach;
 pub mod retransmission;
+mod routes;
 pub mod rules;
 mod speed_changes;
 
 use super::schedule::entropy::{Domain, up_to};
 use super::schedule::scheduler::{Pending, Scheduler};
 use crate::base::facts::MessageRuleId;
-use crate::base::spec::NetworkSpec;
+use crate::base::spec::WorldSpec;
 use crate::base::tracing_log;
 use crate::engine::packet::{Direction, Packet};
+use addresses::Addresses;
 use connection::{Connection, Connections, Flow, Parked};
 use kafka::collections::SortedSet;
+use kafka::endpoint::Listener;
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::node::Channel;
 use kafka::time::{Micros, Time};
 use link::{Cut, Links};
+use listener_cuts::ListenerCuts;
 use rules::{MessageRules, Verdict};
 
 pub(crate) use ends::Arrival;
@@ -60,6 +71,10 @@ pub const CONNECTION_SETUP_TIMEOUT: Micros = Micros(10_000_000);
 pub struct Network {
     /// The links between all machines.
     pub links: Links,
+    /// The listeners that are blocked for some nodes.
+    pub listener_cuts: ListenerCuts,
+    /// The addresses of all machines, and their names.
+    pub addresses: Addresses,
     /// The injected faults that hold, delay or drop matching messages.
     pub rules: MessageRules,
     pub(crate) idle: idle::IdleTimeouts,
@@ -71,10 +86,13 @@ pub struct Network {
 }
 
 impl Network {
-    /// Creates a network between `nodes` machines.
-    pub fn new(nodes: usize, spec: &NetworkSpec) -> Network {
+    /// Creates the network of a cluster.
+    pub fn new(spec: &WorldSpec) -> Network {
+        let nodes = spec.nodes.len();
         Network {
-            links: Links::new(nodes, spec),
+            links: Links::new(nodes, &spec.network),
+            listener_cuts: ListenerCuts::default(),
+            addresses: Addresses::new(spec),
             rules: MessageRules::default(),
             idle: idle::IdleTimeouts::default(),
             connections: Connections::default(),
@@ -82,10 +100,12 @@ impl Network {
         }
     }
 
-    /// Adds the new node `node`, whose links are copies of the links of `like`.
+    /// Adds the new client `node`, whose links are copies of the links of `like`.
     pub(crate) fn add_node(&mut self, node: NodeId, like: NodeId) {
         self.channels.push(Vec::new());
         self.links.add_node(node, like);
+        self.listener_cuts.add_client(node, like);
+        self.addresses.add_client();
     }
 
     /// Returns the number of connections, including half-open ones.
@@ -131,7 +151,8 @@ impl Network {
         };
         let parked = Parked { packet, held_by, late, cause };
         let is_blocked = held_by.is_some() || !lane.backlog.is_empty() || is_recovering;
-        if is_blocked || dropped == Some(false) || self.links.is_impaired(from, to) {
+        let may_be_cut = lane.dead_end.is_some() || !self.listener_cuts.is_empty();
+        if is_blocked || may_be_cut || dropped == Some(false) || self.links.is_impaired(from, to) {
             tracing::trace!(target: "trial::net", connection = id.0, ?direction, ?verdict, packet = ?parked.packet, "waits");
             lane.backlog.push_back(parked);
             self.flush(scheduler, id, direction, at);
@@ -140,9 +161,11 @@ impl Network {
         }
     }
 
-    /// Restores a network link that was cut. A proxy passes on what it has held, and TCP waits for its timers.
+    /// Restores a network link that was cut, with all listeners. A proxy passes on what it has held, and TCP waits for
+    /// its timers.
     pub(crate) fn heal(&mut self, scheduler: &mut Scheduler, one: NodeId, other: NodeId, at: Time) {
         self.links.heal(one, other);
+        self.listener_cuts.heal(one, other);
         self.empty_proxies(scheduler, one, other, at);
     }
 
@@ -158,6 +181,19 @@ impl Network {
         self.empty_proxies(scheduler, from, to, at);
     }
 
+    /// Blocks the connections that `opener` opens to one listener of `acceptor`.
+    pub(crate) fn cut_listener(
+        &mut self,
+        scheduler: &mut Scheduler,
+        (opener, acceptor): (NodeId, NodeId),
+        listener: Listener,
+        cut: Cut,
+        at: Time,
+    ) {
+        self.listener_cuts.cut((opener, acceptor), listener, cut);
+        self.empty_proxies(scheduler, opener, acceptor, at);
+    }
+
     /// Sends the packets between two nodes that wait without a timer, unless a proxy still holds them.
     fn empty_proxies(&mut self, scheduler: &mut Scheduler, one: NodeId, other: NodeId, at: Time) {
         for direction in [Direction::Forward, Direction::Backward] {
@@ -167,6 +203,7 @@ impl Network {
                 is_between && lane.flow == Flow::Open && !lane.backlog.is_empty()
             };
             for id in self.connections.ids(waits) {
+                self.route(id, at);
                 self.flush(scheduler, id, direction, at);
             }
         }

@@ -24,6 +24,8 @@ pub enum Pending {
     ConnectTimeOut(ConnectionId),
     /// The retransmission timer of one direction of a connection expires.
     Retransmission(ConnectionId, Direction),
+    /// An earlier fault of names or addresses ends, or reaches its next stage.
+    ChangeOfReach,
     /// A node starts for the first time.
     Start(NodeId),
     /// A command for a node.

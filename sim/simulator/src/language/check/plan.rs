@@ -137,6 +137,7 @@ pub(crate) fn plan_with(scenario: &Scenario, names: &Names, era: &Era) -> Cluste
     let spec = WorldSpec {
         nodes,
         network,
+        addresses: scenario.cluster.network.addresses(&scenario.cluster.advertise),
         disks,
         step_cost: STEP_COST,
         epoch_millis: EPOCH_MILLIS,

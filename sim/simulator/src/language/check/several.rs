@@ -56,12 +56,13 @@ fn with_targets(step: &Step, change: &mut dyn FnMut(&mut Role)) -> Step {
     let mut step = step.clone();
     match step.bare_mut() {
         Step::Kill(node)
-        | Step::Restart(node)
         | Step::Pause(node)
         | Step::Resume(node)
         | Step::Fence(node)
         | Step::ExpireSession(node)
         | Step::SyncClock(node) => change(node),
+        Step::Restart(restart) => change(&mut restart.node),
+        Step::Advertise(advertise) => change(&mut advertise.node),
         Step::Shutdown(shutdown) => change(&mut shutdown.node),
         Step::PowerOff(fault) => change(&mut fault.node),
         Step::SlowCpu(fault) => change(&mut fault.node),

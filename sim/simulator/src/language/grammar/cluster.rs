@@ -5,6 +5,8 @@
 //! `min.insync.replicas`. Keys that Trial defines have no dots, such as `assignment` or `from`, and use Kafka's term
 //! where one exists (`partitions`, `replication-factor`).
 
+pub use super::network::{Listeners, Network};
+
 use super::acls::AclStep;
 use super::application_options::Application;
 use super::capacity::Machines;
@@ -13,7 +15,7 @@ use super::forms::StartWord;
 use super::groups::CommitsWord;
 use super::own_assignor::OwnAssignor;
 use super::short_forms::{As, List};
-use super::words::{Bandwidth, Many, Partition, Setting, Span, Table, WrittenBack};
+use super::words::{Many, Partition, Setting, Span, Table, WrittenBack};
 use crate::language::limits::{BROKER_ID, BROKERS, CONTROLLERS, PARTITIONS};
 use crate::language::syntax::strict::{is_default, objects, words};
 use crate::language::syntax::{json, tagged};
@@ -74,9 +76,12 @@ pub struct Cluster {
     /// Default: true.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub clients_create_topics: Option<bool>,
-    /// The latency, jitter and bandwidth of the network.
+    /// The latency, jitter and bandwidth of the network, its DNS, and its vacant addresses.
     #[serde(default, skip_serializing_if = "is_default")]
     pub network: Network,
+    /// The host that servers advertise on each listener. Default: their names.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub advertise: Listeners,
     /// The behaviour of the disks of all nodes.
     #[serde(default, skip_serializing_if = "is_default")]
     pub disks: Disks,
@@ -651,23 +656,6 @@ impl JsonSchema for ClientSpec {
     }
 }
 
-/// The network between all nodes.
-#[derive(Clone, PartialEq, Debug, Default, Deserialize, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields, remote = "Self")]
-pub struct Network {
-    /// The one-way latency between two nodes. Default: 1 ms.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub latency: Option<Span>,
-    /// The maximum random delay that is added to the network latency. A run with seed 0 adds no delay. Default: 1 ms.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub jitter: Option<Span>,
-    /// The bandwidth in each direction of a connection, such as `1MB/s`. Default: unlimited.
-    #[schemars(extend("minimum" = 1))]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[serde(default, with = "As::<Option<Bandwidth>>")]
-    pub bandwidth: Option<u64>,
-}
-
 /// The disks of all nodes.
 #[derive(Clone, PartialEq, Debug, Default, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
@@ -695,5 +683,5 @@ pub enum JournalWord {
     Strict,
 }
 
-objects!(Cluster, Network, Disks);
+objects!(Cluster, Disks);
 words!(ControllerKind, JournalWord);

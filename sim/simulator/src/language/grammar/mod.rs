@@ -25,6 +25,7 @@ pub mod fingerprint;
 pub(crate) mod forms;
 pub mod groups;
 pub mod missing_topics;
+pub mod network;
 pub mod numbers;
 pub mod own_assignor;
 pub mod parsed;

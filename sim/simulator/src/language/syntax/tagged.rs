@@ -60,6 +60,9 @@ fn nesting<'a>(key: &str, expected: &'a str) -> &'a str {
         "grace_period" => {
             r#"put it inside the argument, as in {"shutdown": {"node": "broker-0", "grace_period": "30s"}}"#
         }
+        "address" | "ready_after" => {
+            r#"put it inside the argument, as in {"restart": {"node": "broker-0", "address": "new"}}"#
+        }
         "within" | "timeout" => {
             r#"only `run_until` and `when` have a timeout, as in {"run_until": {"acked": "m1", "within": "5s"}}"#
         }

@@ -59,7 +59,7 @@ impl DrivenRun<'_> {
         }
         let reader = Role::Node(READER.to_owned());
         self.execute_if_possible(Step::Kill(reader.clone()))?;
-        self.execute_if_possible(Step::Restart(reader)).map(drop)
+        self.execute_if_possible(Step::restart(reader)).map(drop)
     }
 }
 

@@ -3,12 +3,13 @@
 use super::Act;
 use crate::base::nodes::{ALL_CLIENTS, CLIENT_PREFIX};
 use crate::engine::net::link::{self, CutKind};
-use crate::language::grammar::step::links::{Answer, Between, Cut, DropIdle, Link, SlowLink};
+use crate::language::grammar::step::links::{Answer, Between, Cut, DropIdle, Link, ListenerWord, SlowLink};
 use crate::language::grammar::step::verb;
 use crate::language::grammar::words::{Many, Role};
 use crate::language::syntax::source::Path;
 use crate::runner::{At, EffectTracker, Needs, Runner, Stop};
 use crate::story::entry::Voice;
+use kafka::endpoint::Listener;
 use kafka::ids::NodeId;
 
 /// The resolved `from` and `to` keys of a network fault step: the node names of each side, for printing, and the
@@ -119,10 +120,35 @@ impl Cut {
             Some(Answer::Unreachable) => CutKind::Unreachable,
         }
     }
+
+    fn of_links(&self) -> link::Cut {
+        link::Cut { kind: self.kind(), is_both_ways: !self.one_way }
+    }
+
+    /// Returns why a cut of one listener would change nothing.
+    fn why_listener_is_not_blocked(&self, word: ListenerWord, run: &Runner<'_>) -> Option<String> {
+        let (network, listener) = (&run.world.kernel.network, Listener::from(word));
+        let connects = |node: NodeId| match listener {
+            Listener::Clients => !network.addresses.is_server(node),
+            Listener::Brokers => network.addresses.has_listener(node, Listener::Brokers),
+            Listener::Controllers => !run.world.nodes.slot(node).process.is_client(),
+        };
+        let mut pairs = known_pairs(run, &self.from, &self.to)?;
+        pairs.retain(|(one, other)| connects(*one) && network.addresses.has_listener(*other, listener));
+        if pairs.is_empty() {
+            return Some(format!("no node in `from` connects to a listener for {word} of a node in `to`"));
+        }
+        let is_so =
+            |pair: &(NodeId, NodeId)| network.listener_cuts.get(*pair, listener) == Some(self.of_links());
+        pairs.iter().all(is_so).then(|| "this listener is already blocked".to_owned())
+    }
 }
 
 impl Act<Cut> for verb::Cut {
     fn no_effect(cut: &Cut, run: &Runner<'_>) -> Option<String> {
+        if let Some(listener) = cut.listener {
+            return cut.why_listener_is_not_blocked(listener, run);
+        }
         let links = &run.world.kernel.network.links;
         let is_so = |one, other| links.cut_kind(one, other) == Some(cut.kind());
         let is_cut = |(one, other)| is_so(one, other) && (cut.one_way || is_so(other, one));
@@ -138,12 +164,17 @@ impl Act<Cut> for verb::Cut {
             CutKind::Unreachable => ", with \"unreachable\"",
             CutKind::Proxy => ", at a proxy",
         };
+        let end = cut.listener.map_or(to.clone(), |listener| format!("{to} (the listener for {listener})"));
         run.heading(&match cut.one_way {
-            true => format!("cut the link {from} → {to} in this direction only{how}"),
-            false => format!("cut the link {from} ↮ {to}{how}"),
+            true => format!("cut the link {from} → {end} in this direction only{how}"),
+            false => format!("cut the link {from} ↮ {end}{how}"),
         });
-        let cut = link::Cut { kind: cut.kind(), is_both_ways: !cut.one_way };
-        pairs.into_iter().for_each(|(one, other)| run.world.cut(one, other, cut));
+        for (one, other) in pairs {
+            match cut.listener {
+                Some(listener) => run.world.cut_listener((one, other), listener.into(), cut.of_links()),
+                None => run.world.cut(one, other, cut.of_links()),
+            }
+        }
         Ok(())
     }
 
@@ -158,8 +189,10 @@ impl Act<Link> for verb::Heal {
     }
 
     fn no_effect(link: &Link, run: &Runner<'_>) -> Option<String> {
-        let links = &run.world.kernel.network.links;
-        let is_cut = |(one, other)| links.is_cut(one, other) || links.is_cut(other, one);
+        let network = &run.world.kernel.network;
+        let is_cut_from =
+            |one, other| network.links.is_cut(one, other) || network.listener_cuts.any(one, other);
+        let is_cut = |(one, other)| is_cut_from(one, other) || is_cut_from(other, one);
         let any_cut = known_pairs(run, &link.from, &link.to)?.into_iter().any(is_cut);
         (!any_cut).then(|| "none of these links is cut".to_owned())
     }

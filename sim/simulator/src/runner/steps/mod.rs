@@ -1,6 +1,7 @@
 //! Executes the steps of a scenario. Each kind of step implements [`Act`] in the submodule for its subject.
 
 mod acls;
+mod addresses;
 mod admin;
 mod application_options;
 mod applications;

@@ -2,6 +2,7 @@
 
 use super::Act;
 use crate::base::nodes::Status;
+use crate::language::grammar::step::restarts::Restart;
 use crate::language::grammar::step::verb;
 use crate::language::grammar::words::Role;
 use crate::language::syntax::problem::Problem;
@@ -26,16 +27,23 @@ impl Act<Role> for verb::Kill {
     }
 }
 
-impl Act<Role> for verb::Restart {
-    fn ends(whom: &Role, run: &Runner<'_>, earlier: &mut EffectTracker) {
-        run.who(whom).into_iter().for_each(|node| earlier.goes_on(node, run.world.now()));
+impl Act<Restart> for verb::Restart {
+    fn ends(restart: &Restart, run: &Runner<'_>, earlier: &mut EffectTracker) {
+        run.who(&restart.node).into_iter().for_each(|node| earlier.goes_on(node, run.world.now()));
     }
 
-    fn act(whom: &Role, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
-        let (node, node_name) = run.find(whom, &at.argument)?;
+    fn act(restart: &Restart, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
+        let (node, node_name) = run.find(&restart.node, &at.argument)?;
+        let way = run.way_back(restart.address.as_ref(), restart.ready_after, &at.argument)?;
+        if restart.moves_zookeeper() {
+            run.heading(&format!("restart the servers of ZooKeeper one by one{}", way.words));
+            run.prepare_return(node, &way);
+            return Ok(());
+        }
         run.end_closed_consumer(node, &at.argument)?;
         run.must_be(node, &[Status::Down], &at.argument)?;
-        run.heading(&format!("restart {node_name}"));
+        run.heading(&format!("restart {node_name}{}", way.words));
+        run.prepare_return(node, &way);
         run.start_again(node);
         Ok(())
     }

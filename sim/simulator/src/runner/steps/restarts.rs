@@ -1,12 +1,13 @@
 //! Executes the steps that restart nodes with another release or other settings.
 
 use super::Act;
+use super::addresses::WayBack;
 use super::shutdown::grace_period_in_words;
 use crate::base::nodes::Status;
 use crate::base::spec::NodeSpec;
 use crate::language::check::deployments::{Change, Refused, Start};
 use crate::language::check::plan::plan_with;
-use crate::language::grammar::step::restarts::{DOWN_FOR, RestartWith, RollingRestart, WITHIN};
+use crate::language::grammar::step::restarts::{DOWN_FOR, Restart, RestartWith, RollingRestart, WITHIN};
 use crate::language::grammar::step::shutdown::Shutdown;
 use crate::language::grammar::step::verb;
 use crate::language::grammar::words::{Role, Span};
@@ -49,11 +50,18 @@ impl Runner<'_> {
         Ok(())
     }
 
-    fn restart_with(&mut self, node: NodeId, change: Change<'_>, path: &Path) -> Result<(), Stop> {
+    fn restart_with(
+        &mut self,
+        node: NodeId,
+        change: Change<'_>,
+        way: &WayBack,
+        path: &Path,
+    ) -> Result<(), Stop> {
         self.end_closed_consumer(node, path)?;
         self.must_be(node, &[Status::Down], path)?;
-        self.heading(&format!("restart {}{}", self.world.nodes.name(node), change.in_words()));
+        self.heading(&format!("restart {}{}{}", self.world.nodes.name(node), change.in_words(), way.words));
         self.deploy(node, change, path)?;
+        self.prepare_return(node, way);
         self.start_again(node);
         Ok(())
     }
@@ -61,12 +69,12 @@ impl Runner<'_> {
 
 impl Act<RestartWith> for verb::RestartWith {
     fn ends(restart: &RestartWith, run: &Runner<'_>, earlier: &mut EffectTracker) {
-        verb::Restart::ends(&restart.node, run, earlier);
+        verb::Restart::ends(&Restart::from(restart.node.clone()), run, earlier);
     }
 
     fn act(restart: &RestartWith, run: &mut Runner<'_>, at: &At<'_>) -> Result<(), Stop> {
         let (node, _) = run.find(&restart.node, &at.argument.key("node"))?;
-        run.restart_with(node, restart.change(), &at.argument)
+        run.restart_with(node, restart.change(), &WayBack::default(), &at.argument)
     }
 }
 
@@ -107,7 +115,8 @@ impl RollingRestart {
         run.with_headings(headings.clone(), |run| self.stop(node, run, at))?;
         run.then_sleep(self.down_for.map_or(DOWN_FOR, |span| span.0));
         run.then(move |run, at| {
-            run.with_headings(headings, |run| run.restart_with(node, self.change(), &at.argument))?;
+            let way = run.way_back(self.address.as_ref(), self.ready_after, &at.argument)?;
+            run.with_headings(headings, |run| run.restart_with(node, self.change(), &way, &at.argument))?;
             self.wait_for(node, run);
             run.then(move |run, at| self.restart_next(left, false, run, at));
             Ok(())

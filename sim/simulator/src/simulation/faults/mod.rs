@@ -1,5 +1,6 @@
 //! The faults that can be injected into a simulated cluster. Each fault is one event and takes effect immediately.
 
+mod addresses;
 pub(super) mod interruptions;
 mod slow_hardware;
 
@@ -47,14 +48,22 @@ pub(crate) enum Code {
     AddRequestFault = 35,
     EndInstance = 36,
     LosePackets = 37,
+    Move = 38,
+    DelayReadiness = 39,
+    Advertise = 40,
+    DnsOutage = 41,
+    CutListener = 42,
 }
 
 impl Code {
     /// Returns whether this kind of injected fault can interrupt a request, as killing a process or cutting a link can.
     /// Faults that affect a speed, a clock or a disk do not count.
     fn is_disruptive(self) -> bool {
-        use Code::{AddRequestFault, AddRule, Cut, EndInstance, Kill, Pause, PowerOff, Reset};
-        matches!(self, Kill | PowerOff | Pause | Cut | Reset | AddRule | AddRequestFault | EndInstance)
+        use Code::{AddRequestFault, AddRule, Cut, CutListener, EndInstance, Kill, Pause, PowerOff, Reset};
+        matches!(
+            self,
+            Kill | PowerOff | Pause | Cut | CutListener | Reset | AddRule | AddRequestFault | EndInstance
+        )
     }
 
     /// Returns a short description of an injected fault or repair, such as "killed", for the run's timeline. The second
@@ -71,6 +80,11 @@ impl Code {
             Code::StepAllClocks => ("all wall clocks jumped", false),
             Code::SkewClock => ("clock drift changed", false),
             Code::Cut => ("link cut", false),
+            Code::CutListener => ("listener blocked", false),
+            Code::Move => ("address changed", false),
+            Code::DelayReadiness => ("not ready for clients", false),
+            Code::Advertise => ("advertised listener changed", false),
+            Code::DnsOutage => ("DNS fails", false),
             Code::Heal => ("link healed", true),
             Code::Reset => ("connections reset", false),
             Code::ShapeLink | Code::LosePackets => ("link parameters changed", false),
@@ -152,12 +166,14 @@ impl World {
     /// do:
     ///
     /// - A network link that is cut or loses packets, or one that drops idle connections.
+    /// - A blocked listener, one that advertises `localhost`, or a broker that is not ready for clients.
+    /// - An outage of DNS, or an old address in DNS or in a cache.
     /// - Holding, delaying or dropping messages.
     /// - A paused or slowed process.
     /// - A disk that does not work.
     pub fn is_undisturbed(&self) -> bool {
         let Kernel { network, machines, .. } = &self.kernel;
-        !network.links.any_cut()
+        network.is_whole(self.nodes.now)
             && !network.links.any_loss()
             && network.rules.is_empty()
             && !self.programs.request_faults.is_waiting()
@@ -176,7 +192,7 @@ impl World {
             machine.interrupt(self.nodes.now);
             machine.spin = None;
             self.reschedule(node);
-            self.outages.update_all(&self.nodes, &self.kernel.network.links);
+            self.update_outages();
         }
         self.finish(id);
     }
@@ -188,7 +204,7 @@ impl World {
         if slot.status == Status::Paused {
             slot.status = Status::Up;
             self.reschedule(node);
-            self.outages.update_all(&self.nodes, &self.kernel.network.links);
+            self.update_outages();
         }
         self.finish(id);
     }
@@ -235,7 +251,7 @@ impl World {
         }
         let Kernel { network, scheduler, .. } = &mut self.kernel;
         network.cut(scheduler, (from, to), cut, self.nodes.now);
-        self.outages.update_all(&self.nodes, &self.kernel.network.links);
+        self.update_outages();
         self.finish(id);
     }
 
@@ -246,7 +262,7 @@ impl World {
         let now = self.nodes.now;
         let Kernel { network, scheduler, .. } = &mut self.kernel;
         network.heal(scheduler, from, to, now);
-        self.outages.update_all(&self.nodes, &self.kernel.network.links);
+        self.update_outages();
         self.finish(id);
     }
 
@@ -370,6 +386,11 @@ impl World {
         }
         self.finish(id);
         true
+    }
+
+    /// Updates the outages after a change in which nodes run, or reach each other.
+    fn update_outages(&mut self) {
+        self.outages.update_all(&self.nodes, &self.kernel.network.links);
     }
 
     /// Begins the simulation event in which a fault is injected, and returns the event's id. Adds the fault to the run

@@ -72,7 +72,7 @@ impl Script<'_> {
     pub(super) fn dismiss_guests(&mut self) {
         for guest in std::mem::take(&mut self.guests) {
             // A consumer that another fault has stopped would subscribe again when it starts.
-            self.add_all(vec![Step::Resume(node(guest)), Step::Restart(node(guest)), Step::Close(by(guest))]);
+            self.add_all(vec![Step::Resume(node(guest)), Step::restart(node(guest)), Step::Close(by(guest))]);
         }
     }
 
@@ -106,7 +106,7 @@ impl Script<'_> {
     /// Lets another process join with the `group.instance.id` of the first member, until that one is restarted.
     pub(super) fn replace_static_member(&mut self) {
         let (_, topics) = self.cast.shape.members[0].clone();
-        self.add(Step::Restart(node(SUCCESSOR)));
+        self.add(Step::restart(node(SUCCESSOR)));
         self.wait(1);
         self.add(subscription(SUCCESSOR, topics));
         self.has_successor = true;

@@ -305,7 +305,7 @@ impl Script<'_> {
         let repairs = std::mem::take(&mut self.repairs);
         self.add_all(repairs);
         self.wait(200);
-        self.for_each_server(Step::Restart);
+        self.for_each_server(Step::restart);
     }
 
     pub(super) fn work(&mut self, subject: Subject) {

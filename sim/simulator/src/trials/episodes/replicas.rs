@@ -180,7 +180,7 @@ impl Script<'_> {
 
     pub(super) fn restart_brokers(&mut self) {
         for broker in self.cast.shape.broker_roles() {
-            self.add(Step::Restart(broker));
+            self.add(Step::restart(broker));
         }
         self.wait_one_of(&[100, REGISTRATION, REGISTRATION]);
     }

@@ -266,7 +266,7 @@ pub(super) fn allow_recovery(plan: &mut Draft<'_>, first_step: usize) {
             match operation {
                 // A running broker whose registration is removed never registers again.
                 Step::UnregisterBroker(broker) => {
-                    plan.cleanup.extend([Step::Kill(broker.clone()), Step::Restart(broker.clone())]);
+                    plan.cleanup.extend([Step::Kill(broker.clone()), Step::restart(broker.clone())]);
                 }
                 // A coordinator answers UNKNOWN_SERVER_ERROR if its log refuses a batch as too large.
                 Step::Set(set) if is_internal(&set.topic) => plan.unchecked.push("expected-errors"),

@@ -93,7 +93,7 @@ pub(super) fn prepare(random: &Random, plan: &mut Draft<'_>) {
         plan.client(RIVALS[0]).settings.replace("transaction.timeout.ms", LONGEST_TRANSACTION);
         // Another producer ends a transaction that this one has left open.
         let last = node(RIVALS[1]);
-        plan.cleanup.extend([Step::Kill(last.clone()), Step::Restart(last), Step::Init(by(RIVALS[1]))]);
+        plan.cleanup.extend([Step::Kill(last.clone()), Step::restart(last), Step::Init(by(RIVALS[1]))]);
     }
     for (name, isolation) in NEW_CONSUMERS {
         let mut spec = ClientSpec::default();
@@ -183,7 +183,7 @@ impl Script<'_> {
             self.stop_and_start(id);
         }
         self.wait(2 * ROUND);
-        self.for_each_server(Step::Restart);
+        self.for_each_server(Step::restart);
         for (partition, _) in &self.cast.partitions {
             self.elect_next_replica(*partition);
         }

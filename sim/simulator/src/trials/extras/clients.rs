@@ -103,7 +103,7 @@ pub(super) fn close_and_resend(plan: &mut Draft<'_>, random: &Random) -> Option<
     let restarts = stops + millis(random.between(100, 3_000));
     plan.at(begins, Step::Workload(workload));
     plan.at(stops, if random.one_in(3) { Step::Kill(node.clone()) } else { Step::Close(Many(vec![name])) });
-    plan.at(restarts, Step::Restart(node.clone()));
+    plan.at(restarts, Step::restart(node.clone()));
     plan.at(restarts + millis(1), Step::Resend(node));
     Some(())
 }

@@ -75,7 +75,7 @@ pub(super) fn unregister_broker(plan: &mut Draft<'_>, random: &Random) -> Option
     let is_ready = Condition::All(vec![is_down(&broker), has_leader(of)]);
     plan.at(unregistered, once(is_ready, vec![Step::UnregisterBroker(broker.clone())]));
     // Another fault may restart the broker before the request arrives.
-    plan.cleanup.extend([Step::Kill(broker.clone()), Step::Restart(broker)]);
+    plan.cleanup.extend([Step::Kill(broker.clone()), Step::restart(broker)]);
     Some(())
 }
 

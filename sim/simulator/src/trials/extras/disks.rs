@@ -43,7 +43,7 @@ pub(super) fn start_with_failed_directory(plan: &mut Draft<'_>, random: &Random)
         at = at + RESTART;
         plan.at(at, Step::Kill(node.clone()));
         plan.at(at, log_dir(&node, LOG_DIRS[1], fault));
-        plan.at(at, Step::Restart(node.clone()));
+        plan.at(at, Step::restart(node.clone()));
         at = at + RESTART + millis(random.up_to(4_000));
     }
     Some(())
@@ -85,11 +85,11 @@ pub(super) fn corrupt_after_failed_start(plan: &mut Draft<'_>, random: &Random) 
     let (fails, starts) = (stops + RESTART, stops + RESTART + RESTART);
     plan.at(stops, Step::Shutdown(follower.clone().into()));
     plan.at(fails, disk(&follower, DiskFault::Unreadable(file.clone())));
-    plan.at(fails, Step::Restart(follower.clone()));
+    plan.at(fails, Step::restart(follower.clone()));
     plan.at(starts, Step::Kill(follower.clone()));
     plan.at(starts, disk(&follower, DiskFault::Readable(file.clone())));
     plan.at(starts, flipped_bit(&follower, file));
-    plan.at(starts + plan.shape.session, Step::Restart(follower.clone()));
+    plan.at(starts + plan.shape.session, Step::restart(follower.clone()));
     let is_in_sync = has_isr(of, vec![leader.clone(), follower]);
     let loss = Fault::replace_disk(&leader).start;
     plan.at(starts + plan.shape.session + RESTART, once(is_in_sync, loss));

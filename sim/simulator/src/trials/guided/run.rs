@@ -344,7 +344,7 @@ impl<'a> Run<'a> {
     }
 
     fn restart_stopped_servers(&mut self) {
-        let restarts = self.stopped_servers().map(|server| (Micros::ZERO, Step::Restart(server))).collect();
+        let restarts = self.stopped_servers().map(|server| (Micros::ZERO, Step::restart(server))).collect();
         self.start(restarts, false);
     }
 

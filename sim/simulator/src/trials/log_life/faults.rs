@@ -77,7 +77,7 @@ pub(super) fn add(plan: &mut Draft<'_>, random: &Random) {
             _ => {
                 let how = random.of(&[LogDirFault::Broken, LogDirFault::Full]);
                 plan.inject(Fault::fail_directory(&broker_role(id), random.of(&LOG_DIRS), how), starts, ends);
-                plan.at(ends + plan.shape.outage(random), Step::Restart(broker_role(id)));
+                plan.at(ends + plan.shape.outage(random), Step::restart(broker_role(id)));
             }
         }
         plan.kinds.insert(kind);

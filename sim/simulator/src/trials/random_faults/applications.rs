@@ -102,7 +102,7 @@ fn stop_coordinator(fault: &mut FaultBuilder<'_>, topic: &str, weight_of_crash: 
     ];
     let start = fault.random.weighed(&stops)(&Role::Leader(log)).start;
     let resumptions = fault.pausable().into_iter().map(Step::Resume);
-    let end = resumptions.chain(fault.shape.broker_roles().into_iter().map(Step::Restart)).collect();
+    let end = resumptions.chain(fault.shape.broker_roles().into_iter().map(Step::restart)).collect();
     let back = fault.away();
     fault.inject(Fault { start, end }, back);
     if fault.random.one_in(2) {

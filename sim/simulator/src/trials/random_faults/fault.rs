@@ -52,7 +52,7 @@ impl Fault {
     /// another node by then. A run skips the steps that have no effect.
     pub fn ended_on(mut self, nodes: &[Role]) -> Fault {
         let verb: fn(Role) -> Step = match self.end.first() {
-            Some(Step::Restart(_)) => Step::Restart,
+            Some(Step::Restart(_)) => Step::restart,
             Some(Step::Resume(_)) => Step::Resume,
             _ => unreachable!("only a fault that stops a node has several candidates"),
         };
@@ -67,7 +67,7 @@ impl Fault {
     }
 
     pub fn kill(node: &Role) -> Fault {
-        Fault::new(Step::Kill(node.clone()), Step::Restart(node.clone()))
+        Fault::new(Step::Kill(node.clone()), Step::restart(node.clone()))
     }
 
     /// Kills a broker, and spares the wait for its session to expire.
@@ -80,7 +80,7 @@ impl Fault {
     }
 
     pub fn shut_down(node: &Role) -> Fault {
-        Fault::new(Step::Shutdown(node.clone().into()), Step::Restart(node.clone()))
+        Fault::new(Step::Shutdown(node.clone().into()), Step::restart(node.clone()))
     }
 
     pub fn fence(broker: &Role) -> Fault {
@@ -99,7 +99,7 @@ impl Fault {
     /// Cuts the power of a node. Only a KRaft controller needs no budget for that, because a voter flushes before it
     /// acknowledges.
     pub(super) fn lose_power(node: &Role, survives: SurvivesWord) -> Fault {
-        Fault::new(Step::PowerOff(PowerOff { node: node.clone(), survives }), Step::Restart(node.clone()))
+        Fault::new(Step::PowerOff(PowerOff { node: node.clone(), survives }), Step::restart(node.clone()))
     }
 
     /// Kills a node, and gives it an empty disk.
@@ -109,7 +109,7 @@ impl Fault {
 
     /// Breaks or fills the disk of a broker, which then exits.
     pub fn fail_disk(broker: &Role, how: DiskFault) -> Fault {
-        let end = vec![disk(broker, DiskFault::Repaired), Step::Restart(broker.clone())];
+        let end = vec![disk(broker, DiskFault::Repaired), Step::restart(broker.clone())];
         Fault { start: vec![disk(broker, how)], end }
     }
 

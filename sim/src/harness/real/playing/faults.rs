@@ -44,7 +44,7 @@ impl Player<'_> {
                 );
                 self.cluster.pause(self.running(role)?, &partitions, &groups);
             }
-            Step::Restart(role) => self.restart(self.node(role)?)?,
+            Step::Restart(restart) => self.restart(self.node(&restart.node)?)?,
             Step::PowerOff(off) => {
                 let is_torn = off.survives == SurvivesWord::TornTail;
                 let survivors = if is_torn { Survivors::AllButTail } else { Survivors::None };

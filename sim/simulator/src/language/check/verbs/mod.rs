@@ -1,6 +1,7 @@
 //! Checks the steps of a scenario before a run. Each kind of step implements [`Verb`] in the submodule for its subject.
 
 pub mod acls;
+pub mod addresses;
 pub mod admin;
 pub mod application_options;
 pub mod applications;

@@ -1,4 +1,4 @@
-//! Checks the steps that kill, pause, restart and fence processes.
+//! Checks the steps that kill, pause and fence processes.
 
 use super::Verb;
 use crate::language::check::mentions::{NodeKinds, role};
@@ -10,12 +10,6 @@ use crate::language::syntax::problem::{Found, Problem};
 use crate::language::syntax::source::Path;
 
 impl Verb<Role> for verb::Kill {
-    fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
-        role(names, whom, NodeKinds::Processes, path)
-    }
-}
-
-impl Verb<Role> for verb::Restart {
     fn check(whom: &Role, names: &Names, path: &Path) -> Result<(), Found> {
         role(names, whom, NodeKinds::Processes, path)
     }

@@ -1,6 +1,7 @@
 //! Checks the steps that restart nodes with another release or other settings.
 
 use super::Verb;
+use super::addresses::check_readiness;
 use super::shutdown::check_grace_period;
 use crate::language::check::deployments::Change;
 use crate::language::check::eras::has_quorum;
@@ -8,6 +9,7 @@ use crate::language::check::members::member;
 use crate::language::check::mentions::{NodeKinds, role};
 use crate::language::check::names::Names;
 use crate::language::check::settings::SettingsCheck;
+use crate::language::grammar::step::addresses::NewAddress;
 use crate::language::grammar::step::restarts::{RestartWith, RollingRestart};
 use crate::language::grammar::step::verb;
 use crate::language::grammar::words::Role;
@@ -93,6 +95,18 @@ impl RollingRestart {
         };
         Some(all.into_iter().cloned().map(Role::Node).collect())
     }
+
+    /// Returns the nodes of a rack or a list in `of`, which must be servers or group members.
+    fn listed(&self, names: &Names, path: &Path) -> Result<Vec<Role>, Found> {
+        let each = names.each_node(&self.of).map_err(|problem| (path.clone(), problem))?;
+        each.iter().try_for_each(|node| match node {
+            Role::Node(name) if names.client(name).is_some() => member(names, name, path),
+            _ => role(names, node, NodeKinds::Controllers, path).map_err(|(path, problem)| {
+                (path, problem.help("`of` can also be `brokers`, `controllers` or `consumers`"))
+            }),
+        })?;
+        Ok(each)
+    }
 }
 
 impl Verb<RollingRestart> for verb::RollingRestart {
@@ -106,17 +120,15 @@ impl Verb<RollingRestart> for verb::RollingRestart {
     fn check(roll: &RollingRestart, names: &Names, path: &Path) -> Result<(), Found> {
         check_served(roll.change(), names, path)?;
         check_grace_period(roll.grace_period, path)?;
-        if roll.all_of_a_kind(names).is_some() {
-            return Ok(());
+        if matches!(roll.address, Some(NewAddress::FormerOf(_))) {
+            let problem = Problem::new("the nodes of a roll cannot all take the same address");
+            return Err((path.key("address"), problem.help("expected `new`; or use `restart` for one node")));
         }
-        let path = path.key("of");
-        let each = names.each_node(&roll.of).map_err(|problem| (path.clone(), problem))?;
-        each.iter().try_for_each(|node| match node {
-            Role::Node(name) if names.client(name).is_some() => member(names, name, &path),
-            _ => role(names, node, NodeKinds::Controllers, &path).map_err(|(path, problem)| {
-                (path, problem.help("`of` can also be `brokers`, `controllers` or `consumers`"))
-            }),
-        })
+        let each = roll.all_of_a_kind(names).map_or_else(|| roll.listed(names, &path.key("of")), Ok)?;
+        match roll.ready_after {
+            Some(_) => each.iter().try_for_each(|node| check_readiness(names, node, path)),
+            None => Ok(()),
+        }
     }
 
     fn settings(roll: &RollingRestart, check: &mut SettingsCheck<'_>, path: &Path) -> Result<(), Found> {

@@ -1,8 +1,10 @@
 //! The arguments of the steps that cut, heal or slow down network links, or reset their connections.
 
+pub use crate::language::grammar::network::{Answer, ListenerWord};
+
 use crate::language::grammar::short_forms::As;
 use crate::language::grammar::words::{Bandwidth, Many, Role, Share, Span};
-use crate::language::syntax::strict::{objects, words};
+use crate::language::syntax::strict::objects;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -14,6 +16,10 @@ pub struct Cut {
     pub from: Many<Role>,
     /// The nodes on the other side of the link.
     pub to: Many<Role>,
+    /// Blocks only the connections that the nodes in `from` open to this listener of the nodes in `to`, as a firewall
+    /// does for one port. Default: all connections.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub listener: Option<ListenerWord>,
     /// If true, only traffic from `from` to `to` is blocked. That also stops the acknowledgements of the other
     /// direction, whose connections stall after 0.2 s. Default: both directions.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -30,20 +36,8 @@ pub struct Cut {
 impl Cut {
     /// Returns a cut that drops packets silently, in both directions.
     pub fn between(from: Many<Role>, to: Many<Role>) -> Cut {
-        Cut { from, to, one_way: false, answer: None, proxy: false }
+        Cut { from, to, listener: None, one_way: false, answer: None, proxy: false }
     }
-}
-
-/// What a sender gets for a packet that cannot reach its destination.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Deserialize, Serialize, JsonSchema)]
-#[serde(rename_all = "kebab-case", remote = "Self")]
-pub enum Answer {
-    /// Nothing, so a connection attempt or a request waits for its timeout.
-    Silent,
-    /// A TCP reset. A new connection is refused, and an established one fails at its next write.
-    Reset,
-    /// ICMP's "unreachable". A new connection fails at once, and an established one waits as with `silent`.
-    Unreachable,
 }
 
 /// The links between two sets of nodes, in both directions.
@@ -107,4 +101,3 @@ pub struct DropIdle {
 }
 
 objects!(Cut, Link, Between, SlowLink, DropIdle);
-words!(Answer);

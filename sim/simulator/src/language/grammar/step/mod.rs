@@ -5,6 +5,7 @@
 //! argument is in the submodule for the verb's subject, such as `disks`. A file of the same name checks the step in
 //! `check/verbs/`, and another one executes it in the runner's `steps/`. The compiler demands both.
 
+pub mod addresses;
 pub mod admin;
 pub mod admin_calls;
 pub mod applications;
@@ -44,11 +45,11 @@ pub mod transactions;
 pub use super::forms::{AcksWord, Sentence, StartWord};
 pub use super::{acls::AclStep, application_options::*, capacity::*};
 pub use {
-    admin::*, applications::*, calls::Call, client_expectations::ClientExpectation, client_quotas::*,
-    disks::*, groups::*, instances::InstanceStep, links::*, log_dirs::*, machines::*, membership::*,
-    messages::*, operators::*, picture::*, quorum::*, records::*, refusal::Refused, requests::*, restarts::*,
-    servers::ServerStep, service::Service, share::*, shutdown::Shutdown, skip::*, throttles::*, time::*,
-    transactions::*,
+    addresses::*, admin::*, applications::*, calls::Call, client_expectations::ClientExpectation,
+    client_quotas::*, disks::*, groups::*, instances::InstanceStep, links::*, log_dirs::*, machines::*,
+    membership::*, messages::*, operators::*, picture::*, quorum::*, records::*, refusal::Refused,
+    requests::*, restarts::*, servers::ServerStep, service::Service, share::*, shutdown::Shutdown, skip::*,
+    throttles::*, time::*, transactions::*,
 };
 
 use super::condition::Condition;
@@ -276,9 +277,9 @@ verbs! {
     /// Kills a process (SIGKILL). Its memory is lost, but the page cache survives. Takes a node, or a role such as
     /// `leader of orders-0`.
     Kill(Role) = "kill", Fault;
-    /// Starts a process that is down, or a consumer that is closed. Takes a node, or a role such as
-    /// `leader of orders-0`.
-    Restart(Role) = "restart", Fault;
+    /// Starts a process that is down, or a consumer that is closed. Takes a node, a role such as
+    /// `leader of orders-0`, or an object such as `{"node": "broker-1", "address": "new", "ready_after": "15s"}`.
+    Restart(Restart as "As::<ShortOr<Role, Restart>>") = "restart", Fault;
     /// Cuts the power of a machine. Its memory and, by default, its unflushed data are lost. Takes a node, a role such
     /// as `controller`, or an object with `node` and `survives` (which unflushed writes are kept).
     PowerOff(PowerOff as "As::<ShortOr<Role, PowerOff>>") = "power_off", Fault;
@@ -307,7 +308,8 @@ verbs! {
     /// Resets a node's wall clock to the true time and the normal speed, as NTP does. Takes a node, or a role such as
     /// `controller`.
     SyncClock(Role) = "sync_clock", Fault;
-    /// Partitions the network: no message gets through between the nodes in `from` and the nodes in `to`.
+    /// Partitions the network: no message gets through between the nodes in `from` and the nodes in `to`. With
+    /// `listener`, only the connections to that listener are blocked.
     Cut(Cut) = "cut", Fault;
     /// Ends a `cut` between the nodes in `from` and the nodes in `to`, in both directions. Blocked data arrives with
     /// its next retransmission, which can take as long again as the cut.
@@ -397,6 +399,12 @@ verbs! {
     /// Makes the network drop the connections `from` some nodes `to` others `after` they have been idle for a
     /// time, as a load balancer does. This lasts until the run ends.
     DropIdle(DropIdle) = "drop_idle", Fault;
+    /// Changes the host that a broker (`node`) advertises on a `listener`, from its next start on. `as` is `name`,
+    /// `address`, `stable` or `localhost`.
+    Advertise(Advertise) = "advertise", Fault;
+    /// Makes every lookup of a name fail `for` a time. Open connections and cached addresses still work. The scenario
+    /// continues in the meantime.
+    DnsOutage(DnsOutage) = "dns_outage", Fault;
     /// Ends the `workload` steps of producers before their time is over. Takes one or more producer names.
     StopWorkload(Many<String>) = "stop_workload", Application;
     /// Changes the application of the consumers in `by`: a varying processing time, records that throw, what it
@@ -486,6 +494,11 @@ verbs! {
 }
 
 impl Step {
+    /// Returns the step that starts a node again at its own address.
+    pub fn restart(node: Role) -> Step {
+        Step::Restart(node.into())
+    }
+
     /// Returns the scenario step without its `AllowNoEffect` wrapper, if it has one. That wrapper marks a step that is
     /// allowed to have no effect.
     pub fn bare(&self) -> &Step {

@@ -1,15 +1,71 @@
-//! The arguments of the steps that restart nodes with another release or other settings.
+//! The arguments of the steps that restart nodes: as they were, or with another address, release or settings.
 
+use super::addresses::NewAddress;
 use crate::language::grammar::words::{Role, Setting, Span, Table};
 use crate::language::syntax::strict::objects;
 use kafka::time::Micros;
 use schemars::JsonSchema;
+use serde::de::{self, Deserializer, Error, MapAccess, SeqAccess, Visitor};
+use serde::ser::Serializer;
 use serde::{Deserialize, Serialize};
+use std::fmt;
 
 /// How long a node is down by default, which stands for the start of its JVM.
 pub const DOWN_FOR: Micros = Micros(5_000_000);
 /// How long a rolling restart waits by default for one node to stop or to catch up.
 pub const WITHIN: Micros = Micros(600_000_000);
+
+/// The argument of the scenario step `restart`.
+#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields, remote = "Self")]
+#[schemars(description = "")]
+pub struct Restart {
+    /// The broker, controller or client. With `address`, it can also be `zookeeper`, which moves without stopping.
+    pub node: Role,
+    /// The address at which the node returns: `new`, or one such as `former of broker-1`. Default: its own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub address: Option<NewAddress>,
+    /// How long after its start clients cannot reach a broker, while brokers and controllers can. Default: 0 s.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ready_after: Option<Span>,
+}
+
+impl From<Role> for Restart {
+    fn from(node: Role) -> Restart {
+        Restart { node, address: None, ready_after: None }
+    }
+}
+
+impl<'de> de::Deserialize<'de> for Restart {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct ShortOrFull;
+        impl<'de> Visitor<'de> for ShortOrFull {
+            type Value = Restart;
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a node name, or an object such as {\"node\": ..., \"address\": \"new\"}")
+            }
+            fn visit_str<E: Error>(self, text: &str) -> Result<Restart, E> {
+                Role::parse(text).map(Restart::from).map_err(E::custom)
+            }
+            fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Restart, A::Error> {
+                Role::read_list(list).map(Restart::from)
+            }
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Restart, A::Error> {
+                Restart::deserialize(de::value::MapAccessDeserializer::new(map))
+            }
+        }
+        deserializer.deserialize_any(ShortOrFull)
+    }
+}
+
+impl serde::Serialize for Restart {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match (&self.address, self.ready_after) {
+            (None, None) => self.node.serialize(serializer),
+            _ => Restart::serialize(self, serializer),
+        }
+    }
+}
 
 /// The argument of the scenario step `restart_with`, which starts a node with another release or other settings.
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
@@ -46,6 +102,12 @@ pub struct RollingRestart {
     /// Default: no limit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub grace_period: Option<Span>,
+    /// With `new`, each node returns at a new address, as a pod does in Kubernetes. Default: its own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub address: Option<NewAddress>,
+    /// How long after its start clients cannot reach a broker. The roll does not wait for that. Default: 0 s.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ready_after: Option<Span>,
     /// The Kafka release that the nodes run from now on. With ZooKeeper, a broker keeps its
     /// `inter.broker.protocol.version` until `settings` raises it.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -66,6 +128,8 @@ impl RollingRestart {
             wait: None,
             within: None,
             grace_period: None,
+            address: None,
+            ready_after: None,
             release: None,
             settings: Table::default(),
         }
