@@ -37,7 +37,7 @@ use crate::era::Era;
 use crate::ids::{CallId, ConnectionId, NodeId, TopicPartition};
 use crate::messages::zookeeper::WatchEvent;
 use crate::messages::{Request, Response};
-use crate::note::{Decided, Note};
+use crate::note::{ClientNote, Decided, Note};
 use crate::rules::{Rule, RuleValue};
 use crate::time::{Time, Timestamp};
 
@@ -275,6 +275,10 @@ pub enum ExitReason {
     QuorumFailed,
     /// The broker could not register with a controller within `initial.broker.registration.timeout.ms`.
     NotRegistered,
+    /// Another broker has registered one of this broker's endpoints in ZooKeeper (KAFKA-6394).
+    EndpointTaken,
+    /// A client cannot be created, because no host of `bootstrap.servers` can be resolved.
+    NoBootstrapServer,
 }
 
 /// The purpose for which a node needs a random number, such as back-off jitter. Each process has a separate random
@@ -302,6 +306,8 @@ pub enum Purpose {
     /// Random numbers for choosing the member that stays in an ISR whose members have all failed at once. Each is 0 in
     /// a run with seed 0.
     LastIsrMember,
+    /// Random numbers for the jitter of `socket.connection.setup.timeout.ms` in brokers and controllers.
+    ConnectionSetup,
 }
 
 /// The random number generator that a node may use while it handles an event.
@@ -356,7 +362,22 @@ impl Env<'_> {
     /// Opens a connection to the first address of `host`, where the node expects `to`.
     pub fn connect(&mut self, to: NodeId, channel: Channel, host: Host) {
         let address = self.hosts.resolve(host).first().copied();
+        self.connect_at(to, channel, host, address);
+    }
+
+    /// Opens a connection to an address of `host`. `None` means that the lookup has failed.
+    pub(crate) fn connect_at(&mut self, to: NodeId, channel: Channel, host: Host, address: Option<Address>) {
+        if address.is_none() {
+            self.note(|| Note::Client(ClientNote::LookupFailed { host }));
+        }
         self.effects.push(Effect::Connect { to, channel, address });
+    }
+
+    /// Reports that a connection has reached another node than the one that it is meant for, if it has.
+    pub(crate) fn note_if_misrouted(&mut self, wanted: NodeId, reached: NodeId) {
+        if wanted != reached {
+            self.note(|| Note::Client(ClientNote::WrongBroker { wanted, reached }));
+        }
     }
 
     /// Sends the response to a request.

@@ -119,8 +119,8 @@ impl AtCoordinators {
     fn apply_response(&mut self, response: Response) -> Result<(), ErrorCode> {
         match response {
             Response::Metadata(answer) if answer.brokers.is_empty() => self.has_failed = true,
-            Response::Metadata(answer) => self.left = answer.brokers.iter().map(|(_, node)| *node).collect(),
-            Response::FindCoordinator(answer) => self.left = vec![answer.coordinator?.1],
+            Response::Metadata(answer) => self.left = answer.brokers.iter().map(|(_, it)| it.node).collect(),
+            Response::FindCoordinator(answer) => self.left = vec![answer.coordinator?.1.node],
             Response::DescribeTransactions(answer) => {
                 self.printed = Some(Delivery::TransactionDescribed(answer.transaction?));
             }

@@ -257,8 +257,8 @@ impl AtLeader {
         };
         let entry = partitions.iter().find(|entry| entry.partition == self.partition.partition);
         let leader = entry.and_then(|entry| entry.leader).ok_or(ErrorCode::LEADER_NOT_AVAILABLE)?;
-        let node = answer.brokers.iter().find(|(broker, _)| *broker == leader);
-        node.map(|(_, node)| *node).ok_or(ErrorCode::LEADER_NOT_AVAILABLE)
+        let listed = answer.brokers.iter().find(|(broker, _)| *broker == leader);
+        listed.map(|(_, endpoint)| endpoint.node).ok_or(ErrorCode::LEADER_NOT_AVAILABLE)
     }
 
     fn fail(&self, error: ErrorCode) -> Progress {

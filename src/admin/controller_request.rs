@@ -236,7 +236,7 @@ impl ControllerRequest {
         match response {
             Response::Metadata(answer) => {
                 let is_controller = |(id, _): &&(_, _)| Some(*id) == answer.controller;
-                self.controller = answer.brokers.iter().find(is_controller).map(|(_, node)| *node);
+                self.controller = answer.brokers.iter().find(is_controller).map(|(_, it)| it.node);
                 self.waits = self.controller.is_none();
                 return None;
             }

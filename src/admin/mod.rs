@@ -39,7 +39,7 @@ pub use admin_client::{AdminClient, AdminError, AdminResult, Answer};
 pub use new_topic::MAX_PARTITIONS;
 pub use topic_name::validate as validate_topic_name;
 
-use crate::client::{ClientSettings, NetworkClient, Obstacle, ToolTarget};
+use crate::client::{ClientSettings, ExponentialBackoff, NetworkClient, Obstacle, ToolTarget};
 use crate::collections::Collect;
 use crate::command::{Delivery, NodeCommand, OperatorError};
 use crate::common::acl::Acl;
@@ -256,15 +256,23 @@ impl Operator {
     /// their `--bootstrap-server` list.
     pub fn new(era: Era, brokers: Vec<NodeId>) -> Operator {
         let (_, request_timeout) = at_leader::timeouts(&era);
+        /// How long the operator waits for a connection before trying the next broker.
+        const CONNECT_PATIENCE: Micros = Micros::from_millis(10_000);
         // The defaults of `AdminClientConfig`.
         let settings = ClientSettings {
             metadata_max_age: Micros::from_millis(300_000),
+            connection_setup: Some(ExponentialBackoff::new(CONNECT_PATIENCE, CONNECT_PATIENCE)),
+            is_for_tools: true,
             ..ClientSettings::sequential(request_timeout, Micros::from_millis(100))
         };
         Operator {
             has_zookeeper: true,
             session: Session::new(SESSION_TIMEOUT, SESSION),
-            client: NetworkClient::new(era.clone(), settings, brokers.clone()),
+            client: NetworkClient::new(
+                era.clone(),
+                settings,
+                brokers.iter().map(|node| (*node).into()).collect(),
+            ),
             era,
             brokers,
             waiting: VecDeque::new(),

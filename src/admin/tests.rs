@@ -21,7 +21,11 @@ impl Tools {
         assert!(matches!(tools.0.ask(1, connect), ZooKeeperAnswer::Connected { .. }));
         for (id, rack) in brokers {
             let node = NodeId(*id as u16);
-            let data = ZnodeData::Broker { node, rack: rack.map(Arc::from), timestamp: Timestamp(0) };
+            let data = ZnodeData::Broker {
+                endpoints: node.into(),
+                rack: rack.map(Arc::from),
+                timestamp: Timestamp(0),
+            };
             tools.write(&format!("/brokers/ids/{id}"), data);
         }
         tools

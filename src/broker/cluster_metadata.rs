@@ -15,9 +15,10 @@ use crate::admin::topic_name;
 use crate::collections::{Collect, SharedSort, SortedMap};
 use crate::command::Placement;
 use crate::common::{OFFSETS_TOPIC, TRANSACTION_STATE_TOPIC};
+use crate::endpoint::Endpoints;
 use crate::era::Era;
 use crate::error::ErrorCode;
-use crate::ids::{BrokerId, NodeId, Topic, TopicId, TopicPartition};
+use crate::ids::{BrokerId, Topic, TopicId, TopicPartition};
 use crate::log::meta_properties::CLUSTER_ID;
 use crate::messages::create_topics::NewTopic;
 use crate::messages::describe_cluster::{DescribeClusterRequest, DescribeClusterResponse, DescribedBroker};
@@ -216,9 +217,9 @@ impl Broker {
         env: &mut Env<'_>,
     ) -> DescribeClusterResponse {
         let cache = &self.data.replicas.metadata;
-        let live = |&(id, node): &(BrokerId, NodeId)| DescribedBroker {
+        let live = |&(id, endpoints): &(BrokerId, Endpoints)| DescribedBroker {
             id,
-            node,
+            endpoint: endpoints.for_clients(),
             rack: cache.rack(id),
             is_fenced: false,
         };
@@ -227,7 +228,7 @@ impl Broker {
             let fenced = image.brokers.iter().filter(|(_, broker)| broker.fenced);
             brokers.extend(fenced.map(|(id, broker)| DescribedBroker {
                 id: *id,
-                node: broker.node,
+                endpoint: broker.endpoints.for_clients(),
                 rack: broker.rack.clone(),
                 is_fenced: true,
             }));

@@ -111,7 +111,7 @@ impl DataPlane {
             records: self.records_of(store, env),
             acks,
             timeout,
-            own: self.node,
+            own: self.endpoints.node,
         };
         self.replicas.append_for_coordinator(partition, append, env);
     }

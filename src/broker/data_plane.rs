@@ -22,6 +22,7 @@ use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::broker::transactions::Transactions;
 use crate::common::Component;
 use crate::config::{BrokerConfig, ThreadConfig, TopicConfig};
+use crate::endpoint::{Endpoint, Endpoints};
 use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::group::coordinator::GroupCoordinator;
@@ -54,7 +55,7 @@ pub(in crate::broker) enum Leaders<'a> {
     /// KRaft mode: a replica becomes a follower even if its leader is not a registered broker
     /// (`applyLocalFollowersDelta`), but it can fetch only from a registered one. The function returns the address of a
     /// registered broker.
-    Registered(&'a dyn Fn(BrokerId) -> Option<NodeId>),
+    Registered(&'a dyn Fn(BrokerId) -> Option<Endpoint>),
 }
 
 /// A request from the data plane to the control plane.
@@ -74,8 +75,8 @@ pub enum ControlPlaneRequest {
 pub struct DataPlane {
     pub(in crate::broker) config: Arc<BrokerConfig>,
     pub(in crate::broker) era: Arc<Era>,
-    /// This broker's network address.
-    pub(in crate::broker) node: NodeId,
+    /// This broker's listeners, which it reads from its settings when it starts.
+    pub(in crate::broker) endpoints: Endpoints,
     /// The settings of the socket server and the thread pools, including dynamic changes.
     pub(in crate::broker) threads: ThreadConfig,
     pub(in crate::broker) replicas: ReplicaManager,
@@ -118,12 +119,14 @@ impl DataPlane {
             is_shutting_down: false,
             config,
             era,
-            node,
+            endpoints: node.into(),
         }
     }
 
     /// Opens the log directories at start-up. On failure, makes the process exit and returns false.
     pub(in crate::broker) fn load(&mut self, env: &mut Env<'_>) -> bool {
+        let node = self.endpoints.node;
+        self.endpoints = Endpoints::of(node, env.hosts.configured(node));
         self.groups.make_mut().start(env.now);
         match self.replicas.load(env) {
             Ok(report) => {
@@ -239,9 +242,9 @@ impl DataPlane {
 
     /// Looks up the address of a partition leader for a replica that is about to follow it. Returns `None` if the
     /// replica cannot follow this leader. Returns `Some(None)` if it can, but the leader's address is unknown.
-    fn leader_address(&self, leader: BrokerId, leaders: Leaders<'_>) -> Option<Option<NodeId>> {
+    fn leader_address(&self, leader: BrokerId, leaders: Leaders<'_>) -> Option<Option<Endpoint>> {
         match leaders {
-            Leaders::Alive => self.replicas.metadata.live_broker(leader).map(Some),
+            Leaders::Alive => self.replicas.metadata.live_broker(leader).map(|it| Some(it.for_brokers())),
             Leaders::Registered(place) => Some(place(leader)),
         }
     }
@@ -259,9 +262,9 @@ impl DataPlane {
             let topic = configs.topic_config(partition.topic);
             let (leader, epoch) = (state.leader, state.leader_epoch);
             let done = match self.leader_address(leader, leaders) {
-                Some(node) => self.replicas.make_follower(state, topic, env).map(|restarts| match node {
+                Some(found) => self.replicas.make_follower(state, topic, env).map(|restarts| match found {
                     _ if !restarts => {}
-                    Some(node) => to_fetch.push(ToFetch { partition, leader, node, epoch }),
+                    Some(endpoint) => to_fetch.push(ToFetch { partition, leader, endpoint, epoch }),
                     None => self.fetchers.remove(partition),
                 }),
                 None => {

@@ -24,10 +24,11 @@ use crate::broker::replica::produce::Owner;
 use crate::collections::{Collect, SortedMap};
 use crate::command::Placement;
 use crate::config::StoredSettings;
+use crate::endpoint::Endpoint;
 use crate::era::Release;
 use crate::error::ErrorCode;
 use crate::group::coordinator::GroupCoordinator;
-use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, Topic, TopicPartition};
+use crate::ids::{BrokerId, LeaderEpoch, Offset, Topic, TopicPartition};
 use crate::messages::find_coordinator::{CoordinatorType, FindCoordinatorRequest, FindCoordinatorResponse};
 use crate::messages::offset_commit::{OffsetCommitPartition, OffsetCommitRequest};
 use crate::messages::offset_delete::OffsetDeleteRequest;
@@ -218,7 +219,7 @@ impl DataPlane {
     fn find_coordinator(
         &mut self,
         request: &FindCoordinatorRequest,
-    ) -> Result<(BrokerId, NodeId), ErrorCode> {
+    ) -> Result<(BrokerId, Endpoint), ErrorCode> {
         let (wanted, partition) = match request.key_type {
             CoordinatorType::Group => {
                 let (topic, partition) = (self.groups.topic(), self.groups.partition_of(&request.key));
@@ -239,7 +240,10 @@ impl DataPlane {
             self.missing_topic = Some(wanted);
             return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
         }
-        self.replicas.metadata.live_leader(partition).ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)
+        let leader = self.replicas.metadata.live_leader(partition);
+        leader
+            .map(|(id, endpoints)| (id, endpoints.for_clients()))
+            .ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)
     }
 
     /// Returns the name, placement and config with which to create an internal topic, or `None` while too few brokers
@@ -400,7 +404,7 @@ impl DataPlane {
                     match self.replicas.append_as_leader(
                         partition,
                         self.records_of(store, env),
-                        self.node,
+                        self.endpoints.node,
                         env,
                     ) {
                         Ok(offsets) => self.await_commit(partition, ticket, offsets),

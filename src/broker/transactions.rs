@@ -354,7 +354,7 @@ impl DataPlane {
     fn send_markers(&mut self, env: &mut Env<'_>) {
         let (metadata, rule) = (&self.replicas.metadata, self.era.rules.unknown_partition);
         let leads = |partition| match metadata.live_leader(partition) {
-            Some((_, node)) => Leads::At(node),
+            Some((_, leader)) => Leads::At(leader.node),
             None if TransactionCheck::MarkerAwaitsLeader.decides(metadata.contains(partition)) => {
                 Leads::Nobody
             }
@@ -374,6 +374,9 @@ impl DataPlane {
             if let Some((at, _)) = refusing.get(&node).filter(|(at, _)| *at > env.now) {
                 *retry_at = (*retry_at).min(*at);
                 continue;
+            }
+            if let Some((_, leader)) = metadata.live().iter().find(|(_, leader)| leader.node == node) {
+                network.learn(leader.for_brokers(), Channel::TxnMarkers);
             }
             let route = Route { node, channel: Channel::TxnMarkers };
             match network.ready(route, env) {

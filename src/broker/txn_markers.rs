@@ -112,7 +112,7 @@ impl DataPlane {
         env: &mut Env<'_>,
     ) {
         let TxnMarker { producer, committed, coordinator_epoch, transaction_version, .. } = *marker;
-        let (timeout, own) = (self.config.request_timeout, self.node);
+        let (timeout, own) = (self.config.request_timeout, self.endpoints.node);
         let appends = &mut self.with_transactions().appends;
         appends.tickets += 1;
         let ticket = appends.tickets;
@@ -157,7 +157,7 @@ impl DataPlane {
         let is_loaded = self.groups.coordinates(partition.partition);
         let appended = match TransactionCheck::MarkerBeforeOffsetsAreLoaded.decides(!is_loaded) {
             true => Err(ErrorCode::NOT_COORDINATOR),
-            false => self.replicas.append_as_leader(partition, records, self.node, env),
+            false => self.replicas.append_as_leader(partition, records, self.endpoints.node, env),
         };
         let offsets = match appended {
             Ok(offsets) => offsets,

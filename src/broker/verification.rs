@@ -286,11 +286,12 @@ impl DataPlane {
             // only for the connection to the transaction coordinator.
             pending.not_before = Time::ZERO;
             let partition = coordinator.partition_of(&pending.id);
-            let Some((_, node)) = self.replicas.metadata.live_leader(partition) else {
+            let Some((_, leader)) = self.replicas.metadata.live_leader(partition) else {
                 lost.push((place, Some(ErrorCode::COORDINATOR_NOT_AVAILABLE)));
                 continue;
             };
-            let route = Route { node, channel: Channel::AddPartitionsToTxn };
+            let route = Route { node: leader.node, channel: Channel::AddPartitionsToTxn };
+            network.learn(leader.for_brokers(), route.channel);
             match network.ready(route, env) {
                 Readiness::Ready => {}
                 Readiness::Waiting => continue,

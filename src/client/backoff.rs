@@ -1,6 +1,8 @@
 //! The back-off before a retry (`ExponentialBackoff`; KIP-144 for connections, KIP-580 for requests).
 
+use crate::config::BrokerConfig;
 use crate::node::{Entropy, Purpose};
+use crate::rules::Rules;
 use crate::time::Micros;
 
 /// A back-off that doubles with every failure, up to a maximum, with a random jitter of up to 20%.
@@ -12,12 +14,38 @@ use crate::time::Micros;
 pub struct ExponentialBackoff {
     first: Micros,
     longest: Micros,
+    purpose: Purpose,
 }
 
 impl ExponentialBackoff {
     /// Creates a back-off that starts at `first` and doubles up to `longest`.
     pub fn new(first: Micros, longest: Micros) -> ExponentialBackoff {
-        ExponentialBackoff { first: first.min(longest), longest }
+        ExponentialBackoff { first: first.min(longest), longest, purpose: Purpose::BackOff }
+    }
+
+    /// Returns the timeout of an attempt to connect, from `socket.connection.setup.timeout.ms` and its maximum. `None`
+    /// if only the operating system ends an attempt (see `rules::setup_timeout`). If the rule is overridden in a release
+    /// that lacks the settings, their later defaults apply.
+    pub(super) fn of_connection_setup(
+        first: Option<Micros>,
+        longest: Option<Micros>,
+        rules: &Rules,
+    ) -> Option<ExponentialBackoff> {
+        let longest = longest.or(first).unwrap_or(Micros::from_millis(30_000));
+        let first = first.unwrap_or(Micros::from_millis(10_000));
+        rules.setup_timeout.is_own().then(|| ExponentialBackoff::new(first, longest))
+    }
+
+    /// Returns the timeout of a broker's or a controller's attempts to connect, if its release has one.
+    pub(crate) fn of_server_connections(config: &BrokerConfig, rules: &Rules) -> Option<ExponentialBackoff> {
+        let (first, longest) = (config.connection_setup_timeout, config.connection_setup_timeout_max);
+        let timeout = ExponentialBackoff::of_connection_setup(first, longest, rules)?;
+        Some(ExponentialBackoff { purpose: Purpose::ConnectionSetup, ..timeout })
+    }
+
+    /// Returns the initial back-off, without jitter.
+    pub(super) fn first(&self) -> Micros {
+        self.first
     }
 
     /// Returns the back-off for a failure that follows `failures` earlier failures.
@@ -28,7 +56,7 @@ impl ExponentialBackoff {
         // Limit the exponent to 40. That is enough for any back-off, because 2^40 microseconds is twelve days.
         let doubled = Micros(self.first.0.saturating_mul(1 << failures.min(40))).min(self.longest);
         let fifth = doubled.0 / 5;
-        let jitter = entropy.draw(Purpose::BackOff) % (2 * fifth + 1);
+        let jitter = entropy.draw(self.purpose) % (2 * fifth + 1);
         Micros(doubled.0 - fifth + jitter).min(self.longest)
     }
 

@@ -16,6 +16,8 @@
 //! - *Lost*: a request failed with "disconnected", so all in-flight requests are lost, but the simulated network has
 //!   not reported the disconnect yet. The connection cannot be reopened before then.
 
+use super::addresses::Addresses;
+use crate::endpoint::Host;
 use crate::era::Era;
 use crate::ids::{CallId, NodeId};
 use crate::node::Channel;
@@ -114,6 +116,13 @@ pub struct Connection {
     pub setup_failures: u32,
     /// The in-flight requests, in the order in which they were sent. Responses arrive in the same order.
     pub in_flight: VecDeque<InFlightRequest>,
+    pub(super) addresses: Addresses,
+    /// The node that has answered the latest successful attempt.
+    pub(super) reached: NodeId,
+    /// Whether the client has last opened or used the connection for an entry of `bootstrap.servers`.
+    pub(super) is_bootstrap: bool,
+    /// Whether the connection gives way to another one with the same route, when its requests have completed.
+    pub(super) is_replaced: bool,
 }
 
 impl Connection {
@@ -126,6 +135,10 @@ impl Connection {
             failures: 0,
             setup_failures: 0,
             in_flight: VecDeque::new(),
+            addresses: Addresses::new(Host::Name(route.node)),
+            reached: route.node,
+            is_bootstrap: false,
+            is_replaced: false,
         }
     }
 
@@ -156,7 +169,9 @@ impl Connection {
 
     /// Whether a request may be sent now (`canSendRequest`).
     pub fn can_send(&self, max_in_flight: usize) -> bool {
-        matches!(self.state, ConnectionState::Ready { .. }) && self.in_flight.len() < max_in_flight
+        matches!(self.state, ConnectionState::Ready { .. })
+            && self.in_flight.len() < max_in_flight
+            && !self.is_replaced
     }
 
     /// Whether the connection may be opened now (`canConnect`).

@@ -201,6 +201,15 @@ impl Metadata {
         self.bootstrap = Some(self.nodes.clone());
     }
 
+    /// Limits `bootstrap.servers` to the nodes whose hosts the client could resolve, before its first request.
+    pub(super) fn set_bootstrap(&mut self, nodes: Vec<NodeId>) {
+        assert!(self.brokers.is_empty(), "a client resolves bootstrap.servers before it gets metadata");
+        if let Some(remembered) = &mut self.bootstrap {
+            remembered.clone_from(&nodes);
+        }
+        self.nodes = nodes;
+    }
+
     /// Replaces all metadata by `bootstrap.servers` (`Metadata.rebootstrap`). Only the last seen leader epochs are
     /// kept. Returns false if the client does not rebootstrap, or has no metadata to replace.
     pub fn rebootstrap(&mut self) -> bool {
@@ -218,11 +227,6 @@ impl Metadata {
         self.version += 1;
         self.requested = true;
         true
-    }
-
-    /// Whether the brokers are known from a Metadata response, and not only from `bootstrap.servers`.
-    pub(super) fn knows_brokers(&self) -> bool {
-        !self.brokers.is_empty()
     }
 
     /// Makes the client forget the metadata of unused topics, as a producer does. `max_idle` is `metadata.max.idle.ms`,
@@ -512,8 +516,9 @@ impl Metadata {
         self.racks.clear();
         self.version += 1;
         self.nodes.clear();
-        self.nodes.extend(answer.brokers.iter().map(|(_, node)| *node));
-        self.brokers = answer.brokers;
+        self.nodes.extend(answer.brokers.iter().map(|(_, endpoint)| endpoint.node));
+        self.brokers.clear();
+        self.brokers.extend(answer.brokers.iter().map(|(id, endpoint)| (*id, endpoint.node)));
         self.brokers.sort_unstable();
         self.forget_idle_topics(env);
         if let Some(pattern) = &self.pattern {

@@ -14,10 +14,12 @@
 //! 6. [`backoff`]: the back-off before a retry (`ExponentialBackoff`).
 //! 7. [`awaited`]: what a client is waiting for, which the simulator prints to explain a lack of progress.
 //! 8. `idle_topics`: when a producer forgets a topic (`ProducerMetadata`).
+//! 9. `addresses`: which address of a host a client tries, and when it looks the host up again.
 //!
 //! Left out: the ApiVersions request: a client learns a broker's release when it connects, or when a paused
-//! broker resumes. DNS. Separate bootstrap connections for consumers and transactional producers.
+//! broker resumes.
 
+mod addresses;
 pub mod awaited;
 pub mod backoff;
 pub mod connections;

@@ -4,6 +4,7 @@
 
 use crate::command::{Delivery, NodeCommand};
 use crate::disk::{Disk, DiskError, Extent, FileId};
+use crate::endpoint::Endpoint;
 use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, NodeId, Topic, TopicPartition};
@@ -94,9 +95,9 @@ pub struct Bench<N> {
     pub disconnects: Vec<NodeId>,
 }
 
-/// Returns the ids of test broker `number`: its broker id, and its node id in the simulated network.
-pub fn broker(number: i32) -> (BrokerId, NodeId) {
-    (BrokerId(number), NodeId(number as u16))
+/// Returns the id of test broker `number`, and its listener.
+pub fn broker(number: i32) -> (BrokerId, Endpoint) {
+    (BrokerId(number), NodeId(number as u16).into())
 }
 
 /// Builds a Metadata response with these brokers, and a leader and leader epoch for each partition of `orders`.

@@ -10,8 +10,9 @@
 //!
 //! Left out: the `topic_id` field, which Kafka 2.8 added in version 3 of the topic znode.
 
+use crate::endpoint::Endpoints;
 use crate::era::Release;
-use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Topic, TopicPartition};
+use crate::ids::{BrokerId, ControllerEpoch, LeaderEpoch, Topic, TopicPartition};
 use crate::messages::zookeeper::Path;
 use crate::time::Timestamp;
 use std::collections::BTreeMap;
@@ -27,8 +28,8 @@ pub enum ZnodeData {
     Empty,
     /// The ephemeral znode `/brokers/ids/<id>`, which registers a live broker.
     Broker {
-        /// The broker's address.
-        node: NodeId,
+        /// The broker's listeners.
+        endpoints: Endpoints,
         /// The broker's rack (`broker.rack`).
         rack: Option<Arc<str>>,
         /// When the broker registered.
@@ -210,14 +211,17 @@ impl ZnodeData {
     pub fn text_in(&self, release: Release) -> String {
         let version = |table| *release.look_up(table).expect("the table covers every release");
         match self {
-            ZnodeData::Broker { node, rack, timestamp } => {
+            ZnodeData::Broker { endpoints, rack, timestamp } => {
                 let rack = rack.as_ref().map_or(String::new(), |rack| format!(",\"rack\":\"{rack}\""));
                 let version = version(BROKER_VERSION);
+                let (node, urls) = (endpoints.node, urls(*endpoints));
+                let protocols = endpoints.entries().map(|(name, ..)| format!("\"{name}\":\"PLAINTEXT\""));
+                let protocols = Vec::from_iter(protocols).join(",");
                 let features = if version >= 5 { ",\"features\":{}" } else { "" };
                 format!(
                     "{{\"version\":{version},\"host\":\"node-{node}\",\"port\":9092,\"jmx_port\":-1,\
-                     \"timestamp\":\"{}\",\"endpoints\":[\"PLAINTEXT://node-{node}:9092\"],\
-                     \"listener_security_protocol_map\":{{\"PLAINTEXT\":\"PLAINTEXT\"}}{rack}{features}}}",
+                     \"timestamp\":\"{}\",\"endpoints\":[{urls}],\
+                     \"listener_security_protocol_map\":{{{protocols}}}{rack}{features}}}",
                     timestamp.0
                 )
             }
@@ -245,16 +249,18 @@ impl ZnodeData {
     }
 }
 
+/// Returns the items of the JSON list `endpoints`.
+fn urls(endpoints: Endpoints) -> String {
+    let urls = endpoints.entries().map(|(name, host, port)| format!("\"{name}://{host}:{port}\""));
+    Vec::from_iter(urls).join(",")
+}
+
 impl fmt::Display for ZnodeData {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ZnodeData::Empty => Ok(()),
-            ZnodeData::Broker { node, rack, timestamp } => {
-                write!(
-                    f,
-                    "{{\"endpoints\":[\"PLAINTEXT://node-{node}:9092\"],\"timestamp\":\"{}\"",
-                    timestamp.0
-                )?;
+            ZnodeData::Broker { endpoints, rack, timestamp } => {
+                write!(f, "{{\"endpoints\":[{}],\"timestamp\":\"{}\"", urls(*endpoints), timestamp.0)?;
                 if let Some(rack) = rack {
                     write!(f, ",\"rack\":\"{rack}\"")?;
                 }
@@ -320,7 +326,11 @@ mod tests {
 
     #[test]
     fn brokers_and_topics_are_written_as_the_release_does() {
-        let broker = ZnodeData::Broker { node: NodeId(1), rack: Some("r".into()), timestamp: Timestamp(7) };
+        let broker = ZnodeData::Broker {
+            endpoints: crate::ids::NodeId(1).into(),
+            rack: Some("r".into()),
+            timestamp: Timestamp(7),
+        };
         let text = broker.text_in(Release::new(2, 6, 0));
         assert_eq!(
             text,

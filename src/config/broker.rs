@@ -23,6 +23,10 @@ pub struct BrokerConfig {
     pub rack: Option<Arc<str>>,
     /// The broker setting `zookeeper.session.timeout.ms`.
     pub zookeeper_session_timeout: Micros,
+    /// The broker setting `socket.connection.setup.timeout.ms`; absent before 2.7 (KIP-601).
+    pub connection_setup_timeout: Option<Micros>,
+    /// The broker setting `socket.connection.setup.timeout.max.ms`.
+    pub connection_setup_timeout_max: Option<Micros>,
     /// The broker setting `replica.lag.time.max.ms`.
     pub replica_lag_time_max: Micros,
     /// The broker setting `replica.fetch.min.bytes`.
@@ -167,6 +171,8 @@ settings! {
     BROKER_SETTINGS, fn read(values, id: &BrokerId) -> BrokerConfig {
         rack: text("broker.rack") else None,
         zookeeper_session_timeout: span("zookeeper.session.timeout.ms") else Micros::ZERO,
+        connection_setup_timeout: span_if_known("socket.connection.setup.timeout.ms") else None,
+        connection_setup_timeout_max: span_if_known("socket.connection.setup.timeout.max.ms") else None,
         replica_lag_time_max: span("replica.lag.time.max.ms") else Micros::ZERO,
         replica_fetch_min_bytes: number("replica.fetch.min.bytes") else 0,
         replica_fetch_wait_max: span("replica.fetch.wait.max.ms") else Micros::ZERO,

@@ -105,6 +105,9 @@ fn of_unmodelled_value(kind: ConfigKind, era: &Era, name: &str, value: &str) -> 
         }
     };
     match name {
+        "bootstrap.servers" if super::bootstrap::servers(value).is_none() => Some(SettingClass::Harmless {
+            reason: "the hosts of a real cluster stand for all simulated brokers",
+        }),
         "auto.offset.reset" => {
             read_by("a simulated consumer cannot reset by duration", |it, name| it.offset_reset(name).err())
         }
@@ -206,7 +209,9 @@ mod tests {
             (Producer, "4.4", "timeout.ms=1", "unknown"),
             (Producer, "4.4", "ssl.keystore.password=x", "harmless"),
             (Producer, "4.4", "socket.connection.setup.timeout.ms=5", "modelled"),
-            (Broker, "4.4", "socket.connection.setup.timeout.ms=5", "refused"),
+            (Broker, "4.4", "socket.connection.setup.timeout.ms=5", "modelled"),
+            (Producer, "4.4", "bootstrap.servers=broker-0:9092", "modelled"),
+            (Producer, "4.4", "bootstrap.servers=kafka:9092", "harmless"),
             (Broker, "4.4", "ssl.client.auth=required", "modelled"),
             (Broker, "4.4", "listener.name.inner.ssl.client.auth=required", "harmless"),
             (Broker, "4.4", "listener.name.inner.max.connections=5", "refused"),

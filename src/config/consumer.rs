@@ -3,7 +3,7 @@
 //! The settings that only apply to a group member are in [`GroupConfig`].
 
 use super::values::{Values, settings};
-use super::{ConfigError, ConfigKind};
+use super::{BootstrapConfig, ConfigError, ConfigKind};
 use crate::common::Assignor;
 use crate::era::{Era, Release};
 use crate::messages::fetch::IsolationLevel;
@@ -37,6 +37,8 @@ pub struct ConsumerConfig {
     pub connection_setup_timeout: Option<Micros>,
     /// The consumer setting `socket.connection.setup.timeout.max.ms`.
     pub connection_setup_timeout_max: Option<Micros>,
+    /// The settings with which the consumer finds the brokers.
+    pub bootstrap: BootstrapConfig,
     /// The consumer setting `metadata.recovery.strategy`; absent before 3.8 (KIP-899).
     pub recovery: Option<Arc<str>>,
     /// The consumer setting `metadata.recovery.rebootstrap.trigger.ms`; absent before 4.0 (KIP-1102).
@@ -147,6 +149,7 @@ settings! {
         has_record_limit: is_strict_mode("share.acquire.mode") else false,
         ..
         creates_topics: true,
+        bootstrap: BootstrapConfig::of_client(values)?,
         group: group.clone(),
     }
 }

@@ -18,6 +18,7 @@
 //! Real clients ignore an unknown name and log a warning. Trial reports an error, because an unknown name in a scenario
 //! is always a mistake.
 
+mod bootstrap;
 mod broker;
 mod class;
 mod cleaner;
@@ -46,6 +47,7 @@ mod transaction;
 mod unmodelled;
 mod values;
 
+pub use bootstrap::BootstrapConfig;
 pub use broker::BrokerConfig;
 pub use class::{Refusal, SettingClass, class_of, is_modelled, refusal_in_request};
 pub use cleaner::{CleanerConfig, Ratio};
@@ -203,6 +205,7 @@ pub fn has_an_effect(kind: ConfigKind, name: &str) -> bool {
         ConfigKind::Broker => broker::effective().any(|effective| effective == name),
         ConfigKind::Topic => topic::TOPIC_SETTINGS.contains(&name),
         ConfigKind::Producer | ConfigKind::Consumer if name == USER_SETTING => true,
+        ConfigKind::Producer | ConfigKind::Consumer if bootstrap::BOOTSTRAP_SETTINGS.contains(&name) => true,
         ConfigKind::Producer => producer::EFFECTIVE.contains(&name),
         ConfigKind::Consumer => consumer::effective().any(|effective| effective == name),
     }
@@ -373,6 +376,11 @@ mod tests {
                 // Subtract the two duplicates in each client's list of setting names. `retry.backoff.ms` and
                 // `reconnect.backoff.ms` are listed a second time as the fallbacks for `retry.backoff.max.ms` and
                 // `reconnect.backoff.max.ms`.
+                ConfigKind::Producer | ConfigKind::Consumer
+                    if bootstrap::BOOTSTRAP_SETTINGS.contains(&name) =>
+                {
+                    true
+                }
                 ConfigKind::Producer => producer::EFFECTIVE.len() - 2,
                 ConfigKind::Consumer => consumer::effective().count() - 2,
             };

@@ -12,7 +12,7 @@
 //! `transactional.id` enables idempotence, and is rejected together with `enable.idempotence=false`.
 
 use super::values::{Values, settings};
-use super::{ConfigError, ConfigKind, PartitionerClass};
+use super::{BootstrapConfig, ConfigError, ConfigKind, PartitionerClass};
 use crate::era::{Era, Release};
 use crate::log::compression::CompressionType;
 use crate::messages::produce::Acks;
@@ -73,6 +73,8 @@ pub struct ProducerConfig {
     pub transactional_id: Option<Arc<str>>,
     /// The producer setting `transaction.timeout.ms`.
     pub transaction_timeout: Micros,
+    /// The settings with which the producer finds the brokers.
+    pub bootstrap: BootstrapConfig,
     /// The producer setting `metadata.recovery.strategy`; absent before 3.8 (KIP-899).
     pub recovery: Option<Arc<str>>,
     /// `trial.first.sequence`, a setting that only the simulator has: the sequence number at which an idempotent,
@@ -137,6 +139,7 @@ settings! {
         metadata_max_idle: span_if_known("metadata.max.idle.ms") else None,
         ..
         allow_auto_create_topics: true,
+        bootstrap: BootstrapConfig::of_client(values)?,
     }
 }
 

@@ -26,14 +26,11 @@ impl SettingGroup {
 /// The settings that are accepted with any value, because none changes the outcome of a run.
 pub const HARMLESS: &[SettingGroup] = &[
     SettingGroup {
-        reason: "simulated nodes find each other without addresses",
+        reason: "the scenario says what each node advertises, in `cluster.advertise`",
         names: &[
             "advertised.host.name",
             "advertised.listeners",
             "advertised.port",
-            "bootstrap.resolve.timeout.ms",
-            "bootstrap.servers",
-            "client.dns.lookup",
             "controller.listener.names",
             "controller.quorum.bootstrap.servers",
             "controller.quorum.voters",
@@ -43,7 +40,6 @@ pub const HARMLESS: &[SettingGroup] = &[
             "listener.name.",
             "listener.security.protocol.map",
             "listeners",
-            "metadata.cluster.check.enable",
             "port",
             "zookeeper.connect",
         ],
@@ -266,8 +262,6 @@ pub(super) const ONLY_DEFAULT: SettingGroup = SettingGroup {
         "offsets.topic.compression.codec",
         "partitioner.availability.timeout.ms",
         "partitioner.rack.aware",
-        "socket.connection.setup.timeout.max.ms",
-        "socket.connection.setup.timeout.ms",
         "timeout.ms",
     ],
 };

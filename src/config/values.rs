@@ -50,7 +50,7 @@ macro_rules! settings {
 pub(super) use settings;
 
 /// Returns the items of a list.
-fn items(text: &str) -> impl Iterator<Item = &str> {
+pub(super) fn items(text: &str) -> impl Iterator<Item = &str> {
     text.trim_matches(['[', ']'])
         .split(',')
         .map(|item| item.trim().trim_matches('\''))

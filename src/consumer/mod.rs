@@ -150,7 +150,11 @@ impl Consumer {
     /// Creates a consumer that initially knows the `bootstrap` brokers (`bootstrap.servers`).
     pub fn new(config: ConsumerConfig, era: Era, bootstrap: Vec<NodeId>) -> Consumer {
         let settings = ClientSettings { max_in_flight: MAX_IN_FLIGHT, ..ClientSettings::from(&config) };
-        let mut client = NetworkClient::new(era.clone(), settings.by_rules(&era.rules), bootstrap);
+        let mut client = NetworkClient::new(
+            era.clone(),
+            settings.by_rules(&era.rules),
+            bootstrap.into_iter().map(Into::into).collect(),
+        );
         client.metadata.await_topics(era.rules.missing_topic.asks_again());
         client.metadata.creates_topics = config.allow_auto_create_topics && config.creates_topics;
         client.metadata.needs_creation_flag = !config.allow_auto_create_topics;

@@ -120,7 +120,7 @@ impl KafkaController {
             self.channels.remove(*broker, w.env);
         }
         for broker in started.iter().chain(&bounced) {
-            self.channels.add(*broker, registered[broker].node);
+            self.channels.add(*broker, registered[broker].endpoints.for_brokers());
         }
         let these = |brokers: &[BrokerId]| {
             brokers.iter().map(|broker| (*broker, registered[broker].clone())).collect_map()

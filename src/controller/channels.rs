@@ -11,8 +11,9 @@
 //! Left out: `reconnect.backoff.ms` (the controller sets it to 0).
 
 use super::Settings;
+use crate::client::ExponentialBackoff;
 use crate::collections::SortedMap;
-use crate::endpoint::Host;
+use crate::endpoint::{Endpoint, Host};
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, NodeId, TopicPartition};
 use crate::messages::{Request, Response};
@@ -42,6 +43,7 @@ enum Link {
 #[derive(Clone, Debug)]
 struct BrokerChannel {
     node: NodeId,
+    host: Host,
     link: Link,
     queue: VecDeque<Request>,
 }
@@ -53,6 +55,7 @@ pub(super) struct Channels {
     part: u8,
     calls: u64,
     connect_timeout: Micros,
+    connection_setup: Option<ExponentialBackoff>,
     request_timeout: Micros,
     brokers: SortedMap<BrokerId, BrokerChannel>,
     /// The earliest deadline of any of the controller's broker connections. Cached, because the simulator reads it
@@ -68,6 +71,7 @@ impl Channels {
             part,
             calls: 0,
             connect_timeout: settings.connect_timeout,
+            connection_setup: settings.connection_setup,
             request_timeout: settings.request_timeout,
             brokers: SortedMap::new(),
             earliest: None,
@@ -75,8 +79,8 @@ impl Channels {
     }
 
     /// Adds a queue for a newly registered broker.
-    pub fn add(&mut self, broker: BrokerId, node: NodeId) {
-        let channel = BrokerChannel { node, link: Link::Closed, queue: VecDeque::new() };
+    pub fn add(&mut self, broker: BrokerId, Endpoint { node, host }: Endpoint) {
+        let channel = BrokerChannel { node, host, link: Link::Closed, queue: VecDeque::new() };
         self.brokers.entry(broker).or_insert(channel);
     }
 
@@ -110,7 +114,10 @@ impl Channels {
             return;
         };
         channel.link = match (event, &channel.link) {
-            (ChannelEvent::Connected { peer, .. }, _) => Link::Ready(peer),
+            (ChannelEvent::Connected { peer, answered_by, .. }, _) => {
+                env.note_if_misrouted(to, answered_by);
+                Link::Ready(peer)
+            }
             (ChannelEvent::Accepted, _) => return,
             // The controller is already backing off, because this same disconnect has failed its in-flight request. Do
             // not restart the back-off.
@@ -198,8 +205,10 @@ impl Channels {
         let to = channel.node;
         match &channel.link {
             Link::Closed => {
-                env.connect(to, Channel::Controller, Host::Name(to));
-                channel.link = Link::Opening(env.now + self.connect_timeout);
+                env.connect(to, Channel::Controller, channel.host);
+                // The thread discards the state of a failed connection, so the timeout does not grow.
+                let setup = self.connection_setup.map_or(self.connect_timeout, |it| it.wait(0, env.entropy));
+                channel.link = Link::Opening(env.now + setup.min(self.connect_timeout));
             }
             Link::Ready(peer) => {
                 let version = request

@@ -41,7 +41,8 @@ impl Broker {
             match event {
                 SessionEvent::Connected { fresh: true, .. } => {
                     let node = NodeId(self.id.0 as u16);
-                    let data = ZnodeData::Broker { node, rack: None, timestamp: Timestamp(0) };
+                    let data =
+                        ZnodeData::Broker { endpoints: node.into(), rack: None, timestamp: Timestamp(0) };
                     let path = znode::broker_path(self.id);
                     let create = Op::Create { path, data, ephemeral: true, sequential: false };
                     session.submit(SessionUser::Broker, vec![create], env);

@@ -7,8 +7,9 @@ use super::partition_state_machine::PartitionState;
 use super::replica_state_machine::ReplicaState;
 use crate::collections::{Collect, SortedMap};
 use crate::common::znode::{self, ReplicaAssignment};
+use crate::endpoint::Endpoints;
 use crate::ids::{
-    BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition, ZkVersion,
+    BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, Topic, TopicId, TopicPartition, ZkVersion,
 };
 use crate::rules::controller::reassignment::Reassignment;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,8 +18,8 @@ use std::sync::Arc;
 /// A broker that is registered in ZooKeeper.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct LiveBroker {
-    /// The network node that the broker listens on.
-    pub node: NodeId,
+    /// The broker's listeners.
+    pub endpoints: Endpoints,
     /// The broker's rack, if it has one.
     pub rack: Option<Arc<str>>,
     /// The broker epoch of the broker's current registration in ZooKeeper.

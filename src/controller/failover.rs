@@ -155,7 +155,7 @@ impl KafkaController {
 
     fn start(&mut self, w: &mut Work<'_, '_>) {
         for (broker, live) in &self.context.brokers {
-            self.channels.add(*broker, live.node);
+            self.channels.add(*broker, live.endpoints.for_brokers());
         }
         w.env.note(|| {
             let partitions = self.context.assignments.len();
@@ -223,9 +223,10 @@ pub(super) fn read_brokers(listed: &Result<OpResult, ZkError>) -> (Vec<BrokerId>
 /// Returns the live brokers: those brokers in `ids` whose znode still existed when the controller read it.
 pub(super) fn live_brokers(ids: &[BrokerId], outcome: &Outcome) -> SortedMap<BrokerId, LiveBroker> {
     let live = |(broker, read): (&BrokerId, _)| match calls::data(read) {
-        Some((ZnodeData::Broker { node, rack, .. }, stat)) => {
-            Some((*broker, LiveBroker { node: *node, rack: rack.clone(), epoch: BrokerEpoch(stat.czxid) }))
-        }
+        Some((ZnodeData::Broker { endpoints, rack, .. }, stat)) => Some((
+            *broker,
+            LiveBroker { endpoints: *endpoints, rack: rack.clone(), epoch: BrokerEpoch(stat.czxid) },
+        )),
         _ => None,
     };
     ids.iter().zip(outcome).filter_map(live).collect_map()

@@ -64,6 +64,7 @@ mod tests;
 pub use partition_state_machine::PartitionState;
 pub use replica_state_machine::ReplicaState;
 
+use crate::client::ExponentialBackoff;
 use crate::config::BrokerConfig;
 use crate::era::Era;
 use crate::ids::{BrokerEpoch, BrokerId, CallId, ControllerEpoch, NodeId, Topic};
@@ -137,6 +138,8 @@ struct Settings {
     imbalance_percentage: u32,
     /// `controller.socket.timeout.ms`: the timeout for connecting to a broker.
     connect_timeout: Micros,
+    /// `socket.connection.setup.timeout.ms`, which can end the attempt earlier.
+    connection_setup: Option<ExponentialBackoff>,
     /// `request.timeout.ms`: the timeout for a broker's response.
     request_timeout: Micros,
 }
@@ -190,6 +193,7 @@ impl KafkaController {
             imbalance_check_interval: config.leader_imbalance_check_interval,
             imbalance_percentage: config.leader_imbalance_percentage,
             connect_timeout: config.controller_socket_timeout,
+            connection_setup: ExponentialBackoff::of_server_connections(config, &era.rules),
             request_timeout: config.request_timeout,
         };
         KafkaController::with(config.id, era, settings, part)

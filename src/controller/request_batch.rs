@@ -183,7 +183,7 @@ impl RequestBatch {
         let context = &of.context;
         let (controller, controller_epoch) = (of.id, context.epoch);
         let broker_epoch = |broker: &BrokerId| context.brokers.get(broker).map(|live| live.epoch);
-        let nodes = || context.brokers.iter().map(|(broker, live)| (*broker, live.node));
+        let listeners = || context.brokers.iter().map(|(broker, live)| (*broker, live.endpoints));
         let topic_ids_of = |partitions: &[LeaderAndIsrPartition]| -> Vec<(Topic, TopicId)> {
             let mut topics: Vec<Topic> = partitions.iter().map(|state| state.partition.topic).collect();
             topics.dedup();
@@ -193,7 +193,8 @@ impl RequestBatch {
         for (broker, partitions) in self.leader_and_isr {
             let partitions: Vec<LeaderAndIsrPartition> = partitions.into_values().collect();
             let leads = |broker: BrokerId| partitions.iter().any(|partition| partition.leader == broker);
-            let live_leaders = nodes().filter(|(broker, _)| leads(*broker)).collect();
+            let leaders = listeners().filter(|(broker, _)| leads(*broker));
+            let live_leaders = leaders.map(|(broker, endpoints)| (broker, endpoints.for_brokers())).collect();
             let (broker_epoch, topic_ids) = (broker_epoch(&broker), topic_ids_of(&partitions));
             let request = LeaderAndIsrRequest {
                 controller,
@@ -216,7 +217,7 @@ impl RequestBatch {
                 broker_epoch: broker_epoch(&broker),
                 partitions: partitions.clone(),
                 topic_ids: topic_ids.clone(),
-                live_brokers: nodes().collect(),
+                live_brokers: listeners().collect(),
                 racks: racks.clone(),
             };
             requests.push((broker, request.into()));

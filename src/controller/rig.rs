@@ -55,6 +55,7 @@ impl Rig {
             delete_topic_enable: true,
             imbalance_check_interval: Micros::from_millis(300_000),
             imbalance_percentage: 10,
+            connection_setup: None,
             connect_timeout: Micros::from_millis(30_000),
             request_timeout: Micros::from_millis(30_000),
         };
@@ -75,7 +76,7 @@ impl Rig {
 
     pub fn register(&mut self, broker: i32) {
         let node = NodeId(broker as u16);
-        let data = ZnodeData::Broker { node, rack: None, timestamp: Timestamp(0) };
+        let data = ZnodeData::Broker { endpoints: node.into(), rack: None, timestamp: Timestamp(0) };
         self.zk.put(&znode::broker_path(BrokerId(broker)), data);
     }
 

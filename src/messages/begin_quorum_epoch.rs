@@ -17,6 +17,8 @@ pub struct BeginQuorumEpochRequest {
     pub leader: BrokerId,
     /// The epoch of the new leader.
     pub epoch: LeaderEpoch,
+    /// The id of the voter that the request is meant for (from version 1 on).
+    pub voter_id: Option<BrokerId>,
 }
 
 /// A BeginQuorumEpoch response.
@@ -31,6 +33,10 @@ pub struct BeginQuorumEpochResponse {
 }
 
 impl super::Message for BeginQuorumEpochRequest {
+    fn for_version(self, version: i16) -> BeginQuorumEpochRequest {
+        BeginQuorumEpochRequest { voter_id: self.voter_id.filter(|_| version >= 1), ..self }
+    }
+
     fn wire_size(&self) -> u64 {
         56
     }

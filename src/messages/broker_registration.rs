@@ -7,9 +7,10 @@
 //!
 //! Left out: the cluster id, and the migration from ZooKeeper (version 1).
 
+use crate::endpoint::Endpoints;
 use crate::era::Release;
 use crate::error::ErrorCode;
-use crate::ids::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, NodeId};
+use crate::ids::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId};
 use crate::metadata::records::BrokerFeature;
 use std::sync::Arc;
 
@@ -29,8 +30,8 @@ pub struct BrokerRegistrationRequest {
     pub broker: BrokerId,
     /// The incarnation id of the broker process.
     pub incarnation: IncarnationId,
-    /// The broker's address.
-    pub node: NodeId,
+    /// The broker's listeners.
+    pub endpoints: Endpoints,
     /// The broker's rack (`broker.rack`).
     pub rack: Option<Arc<str>>,
     /// The feature levels that the broker supports.

@@ -2,8 +2,9 @@
 //!
 //! Left out: requests to a controller's listener (KIP-919).
 
+use crate::endpoint::Endpoint;
 use crate::era::Release;
-use crate::ids::{BrokerId, NodeId};
+use crate::ids::BrokerId;
 use std::sync::Arc;
 
 /// Pairs of a Kafka release and the newest DescribeCluster version that it supports. That version also applies to later
@@ -36,8 +37,8 @@ pub struct DescribeClusterResponse {
 pub struct DescribedBroker {
     /// The broker's id.
     pub id: BrokerId,
-    /// The broker's network address.
-    pub node: NodeId,
+    /// The broker's listener for clients.
+    pub endpoint: Endpoint,
     /// The broker's `broker.rack`.
     pub rack: Option<Arc<str>>,
     /// Whether the broker is fenced.

@@ -7,9 +7,10 @@
 //! Version 1 (KIP-98) adds the key type: group or transaction. Left out: several keys in one request (version 4,
 //! KIP-699).
 
+use crate::endpoint::Endpoint;
 use crate::era::Release;
 use crate::error::ErrorCode;
-use crate::ids::{BrokerId, NodeId};
+use crate::ids::BrokerId;
 use std::sync::Arc;
 
 /// Pairs of a Kafka release and the newest FindCoordinator version that it supports. That version also applies to later
@@ -47,8 +48,8 @@ pub struct FindCoordinatorRequest {
 /// A FindCoordinator response.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FindCoordinatorResponse {
-    /// The coordinator's broker id and address, or an error.
-    pub coordinator: Result<(BrokerId, NodeId), ErrorCode>,
+    /// The coordinator's broker id and its listener for clients, or an error.
+    pub coordinator: Result<(BrokerId, Endpoint), ErrorCode>,
 }
 
 impl FindCoordinatorRequest {

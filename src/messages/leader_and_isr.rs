@@ -14,10 +14,11 @@
 //! Left out: the leader recovery state (KIP-704, version 6), the request type (full or incremental), and the use of
 //! this request by a KRaft controller.
 
+use crate::endpoint::Endpoint;
 use crate::era::Release;
 use crate::error::ErrorCode;
 use crate::ids::{
-    BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition, ZkVersion,
+    BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, Topic, TopicId, TopicPartition, ZkVersion,
 };
 
 /// Pairs of a Kafka release and the newest LeaderAndIsr version that it supports. That version also applies to later
@@ -45,8 +46,8 @@ pub struct LeaderAndIsrRequest {
     pub partitions: Vec<LeaderAndIsrPartition>,
     /// The ids of the partitions' topics (from version 5 on).
     pub topic_ids: Vec<(Topic, TopicId)>,
-    /// The live brokers that lead the partitions in this request, with their addresses.
-    pub live_leaders: Vec<(BrokerId, NodeId)>,
+    /// The live brokers that lead the partitions in this request, each with its listener for brokers.
+    pub live_leaders: Vec<(BrokerId, Endpoint)>,
 }
 
 /// The leader, ISR and replicas of one partition, as the controller decided them.

@@ -7,9 +7,10 @@
 //! | response.leader_epoch     | 7 (KIP-320)  | lets a client detect stale metadata                           |
 //! | response.topic_id         | 10 (KIP-516) | distinguishes a topic from an earlier one of the same name    |
 
+use crate::endpoint::Endpoint;
 use crate::era::Release;
 use crate::error::ErrorCode;
-use crate::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicId, TopicPartition};
+use crate::ids::{BrokerId, LeaderEpoch, Topic, TopicId, TopicPartition};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -47,8 +48,8 @@ pub struct MetadataRequest {
 /// A metadata response.
 #[derive(Clone, PartialEq, Default, Debug)]
 pub struct MetadataResponse {
-    /// The live brokers, with their addresses.
-    pub brokers: Vec<(BrokerId, NodeId)>,
+    /// The live brokers, each with its listener for clients.
+    pub brokers: Vec<(BrokerId, Endpoint)>,
     /// The rack of each broker that has one.
     pub racks: Vec<(BrokerId, Arc<str>)>,
     /// The controller, if known.

@@ -11,9 +11,10 @@
 //! | broker_epoch       | 5 (KIP-380)    | rejects a request for an earlier broker incarnation                 |
 //! | topic_ids          | 7 (KIP-516)    | distinguishes a topic from an earlier one of the same name          |
 
+use crate::endpoint::Endpoints;
 use crate::era::Release;
 use crate::error::ErrorCode;
-use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, NodeId, Topic, TopicId};
+use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, Topic, TopicId};
 use crate::messages::leader_and_isr::LeaderAndIsrPartition;
 use std::sync::Arc;
 
@@ -41,8 +42,8 @@ pub struct UpdateMetadataRequest {
     pub partitions: Vec<LeaderAndIsrPartition>,
     /// The ids of the partitions' topics, for the topics that have one.
     pub topic_ids: Vec<(Topic, TopicId)>,
-    /// All live brokers, with their addresses.
-    pub live_brokers: Vec<(BrokerId, NodeId)>,
+    /// All live brokers, with their listeners.
+    pub live_brokers: Vec<(BrokerId, Endpoints)>,
     /// The rack of each broker that has one.
     pub racks: Vec<(BrokerId, Arc<str>)>,
 }

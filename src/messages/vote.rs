@@ -4,6 +4,7 @@
 //!
 //! | field               | since       | purpose                                                                      |
 //! |---------------------|-------------|------------------------------------------------------------------------------|
+//! | voter_id            | 1 (KIP-853) | the voter's id, so that another node at its address cannot vote              |
 //! | voter               | 1 (KIP-853) | the voter's directory id, so that a node whose disk was replaced cannot vote |
 //! | candidate_directory | 1 (KIP-853) | the candidate's directory id                                                 |
 //! | pre_vote            | 2 (KIP-996) | requests a non-binding vote, which is not stored and starts no new epoch     |
@@ -30,6 +31,8 @@ pub struct VoteRequest {
     pub epoch: LeaderEpoch,
     /// The candidate's log end offset, and the leader epoch of its last record.
     pub log_end: OffsetAndEpoch,
+    /// The id of the voter that the request is meant for.
+    pub voter_id: Option<BrokerId>,
     /// The directory id of the voter that the request is meant for.
     pub voter: Option<DirectoryId>,
     /// The directory id of the candidate.
@@ -54,7 +57,7 @@ pub struct VoteResponse {
 impl super::Message for VoteRequest {
     fn for_version(mut self, version: i16) -> VoteRequest {
         if version < 1 {
-            (self.voter, self.candidate_directory) = (None, None);
+            (self.voter_id, self.voter, self.candidate_directory) = (None, None, None);
         }
         if version < 2 {
             self.pre_vote = None;

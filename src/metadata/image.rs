@@ -16,6 +16,7 @@ use super::records::{
 use super::version::MetadataVersion;
 use crate::collections::{Collect, SortedMap};
 use crate::config::StoredSettings;
+use crate::endpoint::{Endpoints, Host};
 use crate::ids::{
     BrokerEpoch, BrokerId, DirectoryId, IncarnationId, LeaderEpoch, NodeId, PartitionEpoch, Topic, TopicId,
     TopicPartition,
@@ -31,8 +32,8 @@ pub struct BrokerRegistration {
     pub epoch: BrokerEpoch,
     /// The incarnation id of the broker's process.
     pub incarnation: IncarnationId,
-    /// The network address of the broker.
-    pub node: NodeId,
+    /// The broker's listeners.
+    pub endpoints: Endpoints,
     /// The broker's rack (`broker.rack`).
     pub rack: Option<Arc<str>>,
     /// Whether the broker is fenced, so that it may not be a leader or join an ISR.
@@ -229,19 +230,20 @@ pub enum Change {
     Settings(Option<Topic>),
 }
 
-/// Returns the listener that a simulated node advertises in metadata records: PLAINTEXT on `node-<id>:9092`.
-pub fn endpoint(node: NodeId) -> BrokerEndpoint {
-    BrokerEndpoint {
-        name: "PLAINTEXT".into(),
-        host: format!("node-{node}").into(),
-        port: 9092,
+/// Returns a broker's listeners as its metadata record has them.
+pub fn end_points(endpoints: Endpoints) -> Vec<BrokerEndpoint> {
+    let entry = |(name, host, port): (&str, Host, u16)| BrokerEndpoint {
+        name: name.into(),
+        host: host.to_string().into(),
+        port,
         security_protocol: 0,
-    }
+    };
+    endpoints.entries().map(entry).collect()
 }
 
-fn node_of(endpoints: &[BrokerEndpoint]) -> NodeId {
-    let number = endpoints.first().and_then(|endpoint| endpoint.host.strip_prefix("node-")?.parse().ok());
-    NodeId(number.unwrap_or_default())
+fn endpoints_of(entries: &[BrokerEndpoint]) -> Endpoints {
+    let host_of = |name: &str| Host::parse(&entries.iter().find(|entry| *entry.name == *name)?.host);
+    Endpoints::from_entries(host_of).unwrap_or(NodeId(0).into())
 }
 
 impl MetadataImage {
@@ -392,7 +394,7 @@ impl MetadataImage {
         let registration = BrokerRegistration {
             epoch: record.broker_epoch,
             incarnation: record.incarnation_id,
-            node: node_of(&record.end_points),
+            endpoints: endpoints_of(&record.end_points),
             rack: record.rack.clone(),
             fenced: record.fenced,
             in_controlled_shutdown: record.in_controlled_shutdown,

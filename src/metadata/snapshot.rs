@@ -5,7 +5,7 @@
 //! current metadata image from an empty one. [`crate::raft::snapshot`] stores and replicates the snapshot files.
 
 use super::fields::ConfigResourceType;
-use super::image::{BrokerRegistration, Change, ControllerRegistration, MetadataImage, endpoint};
+use super::image::{BrokerRegistration, Change, ControllerRegistration, MetadataImage, end_points};
 use super::records::{
     ConfigRecord, FeatureLevelRecord, MetadataRecord, ProducerIdsRecord, RegisterBrokerRecord,
     RegisterControllerRecord, TopicRecord,
@@ -160,7 +160,7 @@ impl BrokerRegistration {
             broker_id,
             incarnation_id: self.incarnation,
             broker_epoch: self.epoch,
-            end_points: vec![endpoint(self.node)],
+            end_points: end_points(self.endpoints),
             features: self.features.clone(),
             rack: self.rack.clone(),
             fenced: self.fenced,
@@ -196,7 +196,7 @@ mod tests {
         let registration = BrokerRegistration {
             epoch: BrokerEpoch(9),
             incarnation: IncarnationId(3),
-            node: NodeId(1),
+            endpoints: NodeId(1).into(),
             rack: Some("a".into()),
             fenced: false,
             in_controlled_shutdown: true,

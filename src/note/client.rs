@@ -2,6 +2,7 @@
 
 use super::{Decided, notes};
 use crate::command::{ClientError, SendId};
+use crate::endpoint::Host;
 use crate::ids::{BrokerId, LeaderEpoch, NodeId, Offset, TopicPartition};
 use crate::time::Micros;
 use std::sync::Arc;
@@ -143,6 +144,41 @@ notes! {
         /// The client cannot get metadata from any known broker. It discards its metadata and uses `bootstrap.servers`
         /// again.
         Rebootstraps,
+        /// A client or a server cannot resolve a host name.
+        LookupFailed {
+            /// The host.
+            host: Host,
+        },
+        /// After a failed attempt, a client connects to the address of an earlier lookup again, and never repeats that
+        /// lookup.
+        AddressReused {
+            /// The node that the client wants to reach.
+            node: NodeId,
+            /// The rule that keeps the address.
+            decided: Decided,
+        },
+        /// A client or a server cannot connect to a node that advertises another host than its name.
+        AdvertisedHostFailed {
+            /// The node that has advertised the host.
+            node: NodeId,
+            /// The host.
+            host: Host,
+        },
+        /// A connection leads to another node than the client or the server believes.
+        WrongBroker {
+            /// The node that the connection is meant for.
+            wanted: NodeId,
+            /// The node that has the address.
+            reached: NodeId,
+        },
+        /// A broker has refused a connection that is meant for another one, and the client uses `bootstrap.servers`
+        /// again (KIP-1242).
+        WrongBrokerRefused {
+            /// The broker that the connection is meant for.
+            wanted: NodeId,
+            /// The broker that has the address.
+            reached: NodeId,
+        },
         /// A producer expired the metadata of a topic that it has not sent to for a while.
         TopicForgotten {
             /// The topic whose metadata expired.
@@ -302,6 +338,7 @@ impl ClientNote {
         match self {
             ClientNote::ProducerIdGivenUp { decided }
             | ClientNote::NumbersFromZero { decided, .. }
+            | ClientNote::AddressReused { decided, .. }
             | ClientNote::InstanceFenced { decided } => Some(*decided),
             ClientNote::Fenced { decided }
             | ClientNote::ProducerDenied { decided, .. }

@@ -7,6 +7,7 @@ use crate::common::Reason;
 use crate::common::TransactionState;
 use crate::common::znode::ZnodeData;
 use crate::common::{PartitionState, ReplicaState};
+use crate::endpoint::{Address, Host};
 use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{
@@ -57,6 +58,19 @@ pub trait AsValue {
 
 fn text(text: &str) -> Value {
     Value::Text(text.into())
+}
+
+impl AsValue for Host {
+    /// Returns a node's name, `brokers`, or the word of a scenario for that kind of address.
+    fn value(&self, naming: &Naming<'_>) -> Value {
+        match self {
+            Host::Name(node) => Value::Text((naming.node)(*node)),
+            Host::AllBrokers => text("brokers"),
+            Host::Address(Address::Machine(_)) => text("address"),
+            Host::Address(Address::Stable(_)) => text("stable"),
+            Host::Address(Address::Loopback) => text("localhost"),
+        }
+    }
 }
 
 /// Converts a number to a value. A negative number, such as Kafka's -1 for "none", becomes [`Value::Nothing`].

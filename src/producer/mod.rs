@@ -152,7 +152,11 @@ impl Producer {
     pub fn new(config: ProducerConfig, era: Era, bootstrap: Vec<NodeId>) -> Producer {
         let settings =
             ClientSettings { max_in_flight: config.max_in_flight as usize, ..ClientSettings::from(&config) };
-        let mut client = NetworkClient::new(era.clone(), settings.by_rules(&era.rules), bootstrap);
+        let mut client = NetworkClient::new(
+            era.clone(),
+            settings.by_rules(&era.rules),
+            bootstrap.into_iter().map(Into::into).collect(),
+        );
         client.metadata.creates_topics = config.allow_auto_create_topics;
         client.set_rebootstrap_trigger(config.rebootstrap_trigger);
         client.set_max_idle(config.connections_max_idle);

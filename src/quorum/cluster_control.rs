@@ -14,7 +14,7 @@ use crate::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatR
 use crate::messages::broker_registration::{BrokerRegistrationRequest, BrokerRegistrationResponse};
 use crate::messages::unregister_broker::UnregisterBrokerResponse;
 use crate::metadata::features;
-use crate::metadata::image::{MetadataImage, endpoint};
+use crate::metadata::image::{MetadataImage, end_points};
 use crate::metadata::records::{
     BrokerRegistrationChangeRecord, FenceBrokerRecord, MetadataRecord, ProducerIdsRecord,
     RegisterBrokerRecord, UnfenceBrokerRecord, UnregisterBrokerRecord,
@@ -160,7 +160,7 @@ impl QuorumController {
             broker_id: broker,
             incarnation_id: request.incarnation,
             broker_epoch: epoch,
-            end_points: vec![endpoint(request.node)],
+            end_points: end_points(request.endpoints),
             features: request.features.clone(),
             rack: request.rack.clone(),
             fenced,

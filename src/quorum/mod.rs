@@ -527,7 +527,8 @@ impl QuorumController {
 
     /// Fences the broker on `node` immediately, as if its session had expired.
     pub(crate) fn give_up(&mut self, node: NodeId, raft: &mut RaftClient, env: &mut Env<'_>) {
-        let is_there = |(_, broker): &(&BrokerId, &BrokerRegistration)| broker.node == node && !broker.fenced;
+        let is_there =
+            |(_, broker): &(&BrokerId, &BrokerRegistration)| broker.endpoints.node == node && !broker.fenced;
         if let Some((broker, _)) = self.state.brokers.iter().find(is_there)
             && self.active.is_some()
         {

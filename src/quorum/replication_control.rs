@@ -81,7 +81,7 @@ impl QuorumController {
             && state.isr.iter().chain(&state.elr).all(|candidate| Some(*candidate) == restarted)
             && let Some(registration) = self.state.brokers.get(&last)
         {
-            flaw::mark("last-leader", Subject::of(partition).with_node(registration.node));
+            flaw::mark("last-leader", Subject::of(partition).with_node(registration.endpoints.node));
         }
         let replicas = record.replicas.as_ref().unwrap_or(&state.replicas);
         for eligible in record.eligible_leader_replicas.as_ref().unwrap_or(&state.elr) {

@@ -160,17 +160,19 @@ impl RaftClient {
         let log_defaults =
             TopicConfig { segment_ms: settings.metadata_segment_ms, ..settings.topic_defaults.clone() };
         let log_directory = Arc::clone(&settings.log_dirs.metadata);
-        let settings = ClientSettings {
+        let client = ClientSettings {
             reconnect: ExponentialBackoff::new(Micros::from_millis(50), Micros::from_millis(500)),
             ..ClientSettings::sequential(config.request_timeout, config.retry_backoff)
         };
+        let mut network = NetworkClient::new(era.clone(), client.in_server(settings, &era.rules), Vec::new());
+        network.set_max_idle(settings.threads.connections_max_idle);
         RaftClient {
             own,
             rules: era.rules,
             log_rules: LogRules::of(era),
             log_defaults,
             log_directory,
-            network: NetworkClient::new(era.clone(), settings, Vec::new()).of_part(Component::Raft.number()),
+            network: network.of_part(Component::Raft.number()),
             peers: Peers::default(),
             log: None,
             election: Election::default(),
@@ -255,6 +257,9 @@ impl RaftClient {
 
     /// Opens the metadata log and restores the role from the `quorum-state` file. Called when the process starts.
     pub fn start(&mut self, env: &mut Env<'_>) {
+        for voter in &self.config.voters {
+            self.network.learn_controller(voter.node, Channel::Raft, env);
+        }
         // The directory is formatted first, because that flushes it. Kafka does not flush it after it creates the log.
         let is_controller = self.config.node(self.own).is_some();
         if self.supports_directory_ids && (is_controller || self.config.has_dynamic_voters()) {

@@ -41,6 +41,8 @@ impl RaftClient {
             Request::Vote(request) => self.on_vote(&request, env).into(),
             Request::BeginQuorumEpoch(request) => {
                 let error = self.on_leader_named(request.leader, request.epoch, env).err();
+                // The node follows the leader even if the request is meant for another voter.
+                let error = error.or(self.is_other(request.voter_id).then_some(ErrorCode::INVALID_VOTER_KEY));
                 let Election { leader, epoch, .. } = self.election;
                 BeginQuorumEpochResponse { error, leader, epoch }.into()
             }
@@ -129,6 +131,11 @@ impl RaftClient {
         (!matches!(self.role, Role::Leader(_)) || check.decides(true)).then_some(error)
     }
 
+    /// Returns whether a request is meant for another voter, whose former address this node has (`isValidVoterKey`).
+    fn is_other(&self, voter: Option<BrokerId>) -> bool {
+        voter.is_some_and(|voter| voter != self.own)
+    }
+
     fn on_vote(&mut self, request: &VoteRequest, env: &mut Env<'_>) -> VoteResponse {
         let pre_vote = request.pre_vote == Some(true);
         let answer = |client: &RaftClient, error, granted| {
@@ -140,8 +147,9 @@ impl RaftClient {
         }
         // Reject a Vote request that is addressed to a different directory id. This happens if this node's disk was
         // reformatted, which gives the node a new directory id.
-        if RaftCheck::VoteForOtherDirectory
-            .decides(request.voter.is_some_and(|wanted| !self.directory.is_meant_by(wanted)))
+        if self.is_other(request.voter_id)
+            || RaftCheck::VoteForOtherDirectory
+                .decides(request.voter.is_some_and(|wanted| !self.directory.is_meant_by(wanted)))
         {
             return answer(self, Some(ErrorCode::INVALID_VOTER_KEY), false);
         }
@@ -449,8 +457,16 @@ impl RaftClient {
                 let (candidate, epoch) = (client.own, client.election.epoch);
                 let (directory, candidate_directory) = (Some(voter.directory), Some(client.directory));
                 let pre_vote = Some(pre_vote);
-                VoteRequest { candidate, epoch, log_end, voter: directory, candidate_directory, pre_vote }
-                    .into()
+                VoteRequest {
+                    candidate,
+                    epoch,
+                    log_end,
+                    voter_id: Some(voter.id),
+                    voter: directory,
+                    candidate_directory,
+                    pre_vote,
+                }
+                .into()
             };
             self.maybe_send(voter.node, request, env);
         }
@@ -465,7 +481,9 @@ impl RaftClient {
         for id in leader.unheard.clone() {
             let Some(to) = self.config.node(id) else { continue };
             let request = |client: &RaftClient| {
-                BeginQuorumEpochRequest { leader: client.own, epoch: client.election.epoch }.into()
+                let voter_id =
+                    client.config.voters.iter().find(|voter| voter.node == to).map(|voter| voter.id);
+                BeginQuorumEpochRequest { leader: client.own, epoch: client.election.epoch, voter_id }.into()
             };
             self.maybe_send(to, request, env);
         }

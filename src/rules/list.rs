@@ -510,6 +510,11 @@ rules! {
     eligible_replicas: quorum::eligible_replicas::EligibleReplicas,
     cleanable_start: log::cleanable_start::CleanableStart,
     abandoned_reassignment: controller::abandoned_reassignment::AbandonedReassignment,
+    address_lookup: client::address_lookup::AddressLookup,
+    changed_host: client::changed_host::ChangedHost,
+    wrong_broker: client::wrong_broker::WrongBroker,
+    zookeeper_address: broker::zookeeper_address::ZooKeeperAddress,
+    taken_endpoint: broker::taken_endpoint::TakenEndpoint,
     [minor]
     round_robin_batch: client::round_robin_batch::RoundRobinBatch,
     invalid_topic: client::invalid_topic::InvalidTopic,

@@ -17,7 +17,7 @@
 //! [`Session::close`] never complete.
 
 use crate::collections::SortedSet;
-use crate::endpoint::Host;
+use crate::endpoint::Address;
 use crate::ids::{CallId, NodeId};
 use crate::messages::Response;
 use crate::messages::zookeeper::{
@@ -25,7 +25,9 @@ use crate::messages::zookeeper::{
     ZooKeeperRequest,
 };
 use crate::node::{Channel, ChannelEvent, Disconnected, Effect, Env, Purpose};
+use crate::note::{ClientNote, Decided, Note};
 use crate::phases::{Periodic, Phase};
+use crate::rules::broker::zookeeper_address::ZooKeeperAddress;
 use crate::time::{Micros, Time};
 use std::collections::VecDeque;
 
@@ -157,6 +159,10 @@ pub struct Session {
     link: Link,
     /// Whether the ZooKeeper client has been connected before. Reset when its session expires.
     connected_before: bool,
+    /// The rule by which the client keeps the address of its first lookup, if it does.
+    keeps_address: Option<ZooKeeperAddress>,
+    /// The address that the client has kept, and the number of its attempts there since it was last connected.
+    kept: Option<(Address, u32)>,
     /// The highest zxid seen in any response.
     zxid: i64,
     watched: Watched,
@@ -180,12 +186,19 @@ impl Session {
             id: None,
             link: Link::Idle,
             connected_before: false,
+            keeps_address: None,
+            kept: None,
             zxid: 0,
             watched: Watched::default(),
             in_flight: VecDeque::new(),
             submissions: VecDeque::new(),
             answered: 0,
         }
+    }
+
+    /// Makes the client look ZooKeeper up as a broker of one release does. Otherwise it does so for each attempt.
+    pub(crate) fn with_lookup(self, rule: ZooKeeperAddress) -> Session {
+        Session { keeps_address: rule.is_kept().then_some(rule), ..self }
     }
 
     /// Starts to connect to ZooKeeper.
@@ -252,6 +265,7 @@ impl Session {
         match (event, self.link) {
             (ChannelEvent::Connected { .. }, Link::Opening { connected: false, .. }) => {
                 self.connected_before = true;
+                self.kept = self.kept.map(|(address, _)| (address, 0));
                 self.transition(Link::Opening { connected: true, until: env.now + self.timeout });
                 let request = ZooKeeperRequest::Connect { session: self.id, timeout: self.asked };
                 self.send(Sent::Handshake, request, env);
@@ -426,7 +440,24 @@ impl Session {
 
     fn connect(&mut self, env: &mut Env<'_>) {
         let (to, channel) = ZOOKEEPER;
-        env.connect(to, channel, Host::Name(to));
+        let host = env.hosts.configured(to).controllers;
+        let address = match (self.keeps_address, &mut self.kept) {
+            (Some(rule), Some((address, attempts))) => {
+                if *attempts > 0 {
+                    env.note(|| {
+                        Note::Client(ClientNote::AddressReused { node: to, decided: Decided::by(rule) })
+                    });
+                }
+                *attempts += 1;
+                Some(*address)
+            }
+            (rule, kept) => {
+                let address = env.hosts.resolve(host).first().copied();
+                *kept = rule.and(address).map(|address| (address, 1));
+                address
+            }
+        };
+        env.connect_at(to, channel, host, address);
         self.transition(Link::Opening { connected: false, until: env.now + self.timeout });
     }
 
@@ -557,6 +588,7 @@ impl Session {
         // requests the configured session timeout again, and connects without a backoff.
         self.timeout = self.asked;
         self.connected_before = false;
+        self.kept = None;
         self.connect(env);
         events
     }

@@ -1,8 +1,8 @@
 //! The connections of the admin client, and its list of the brokers and the controller (`AdminMetadataManager`).
 //!
 //! No request is sent before the list is known. The list is requested again when a connection ends, when it lacks a
-//! broker that a request needs, and after `metadata.max.age.ms`. If no listed broker can be tried, the client returns
-//! to `bootstrap.servers`.
+//! broker that a request needs, and after `metadata.max.age.ms`. If no listed broker can be tried, or none has responded
+//! for five minutes, the client returns to `bootstrap.servers`.
 
 use super::{REQUEST_TIMEOUT, RETRY_BACKOFF};
 use crate::client::network_client::Link;
@@ -19,6 +19,9 @@ use std::sync::Arc;
 
 /// `metadata.max.age.ms`.
 const MAX_AGE: Micros = Micros::from_millis(300_000);
+
+/// `metadata.recovery.rebootstrap.trigger.ms`.
+const REBOOTSTRAP_TRIGGER: Micros = Micros::from_millis(300_000);
 
 /// How the broker for a request is chosen (`NodeProvider`).
 #[derive(Copy, Clone)]
@@ -38,6 +41,8 @@ pub(super) struct Brokers {
     controller: Option<BrokerId>,
     /// The time from which the metadata needs an update.
     expires_at: Time,
+    /// Since when the client has tried to update its metadata, if it is trying.
+    needed_since: Option<Time>,
     /// The end of the back-off after the latest Metadata request.
     not_before: Time,
     /// The Metadata request in flight, and when it times out.
@@ -58,11 +63,16 @@ impl Brokers {
             ..ClientSettings::sequential(REQUEST_TIMEOUT, RETRY_BACKOFF)
         };
         Brokers {
-            network: NetworkClient::new(era.clone(), settings.by_rules(&era.rules), Vec::new()),
+            network: NetworkClient::new(
+                era.clone(),
+                settings.by_rules(&era.rules),
+                bootstrap.iter().map(|node| (*node).into()).collect(),
+            ),
             bootstrap,
             listed: Vec::new(),
             controller: None,
             expires_at: Time::ZERO,
+            needed_since: None,
             not_before: Time::ZERO,
             update: None,
             attempts: SortedMap::new(),
@@ -104,8 +114,12 @@ impl Brokers {
         match answer? {
             (id, Response::Metadata(metadata)) if self.update.is_some_and(|(update, _)| update == id) => {
                 self.update = None;
+                self.network.use_brokers(&metadata.brokers, env);
                 if !metadata.brokers.is_empty() {
-                    (self.listed, self.controller) = (metadata.brokers, metadata.controller);
+                    self.needed_since = None;
+                    self.listed =
+                        metadata.brokers.iter().map(|(id, endpoint)| (*id, endpoint.node)).collect();
+                    self.controller = metadata.controller;
                     self.expires_at = env.now + MAX_AGE;
                 }
                 None
@@ -130,7 +144,12 @@ impl Brokers {
         } else if due_at > env.now {
             return due_at;
         }
-        if self.listed.iter().all(|(_, node)| self.network.link((*node).into(), env.now) == Link::BackOff) {
+        let is_overdue = *self.needed_since.get_or_insert(env.now) + REBOOTSTRAP_TRIGGER < env.now;
+        if is_overdue
+            || self.listed.iter().all(|(_, node)| self.network.link((*node).into(), env.now) == Link::BackOff)
+        {
+            self.needed_since = Some(env.now);
+            self.network.set_bootstrapping(true, env);
             (self.listed, self.controller) = (Vec::new(), None);
         }
         let nodes = if self.listed.is_empty() { self.bootstrap.clone() } else { self.listed_nodes() };

@@ -24,6 +24,7 @@ use crate::client::ExponentialBackoff;
 use crate::collections::SortedMap;
 use crate::command::{NodeCommand, OperatorError};
 use crate::common::calls::CallNumber;
+use crate::endpoint::Endpoint;
 use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId, NodeId, TopicPartition};
@@ -279,7 +280,7 @@ impl AdminClient {
                 self.tasks.push(Task { not_before, ..task });
             }
             (_, Response::Metadata(metadata)) => {
-                let for_broker = |(id, _): &(BrokerId, NodeId)| Task { found: Some(*id), ..task.clone() };
+                let for_broker = |(id, _): &(BrokerId, Endpoint)| Task { found: Some(*id), ..task.clone() };
                 self.tasks.extend(metadata.brokers.iter().map(for_broker));
             }
             (_, other) => unreachable!("no lookup has the response {other:?}"),

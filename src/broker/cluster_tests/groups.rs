@@ -31,7 +31,7 @@ impl Cluster {
     fn coordinator(&mut self, node: usize) -> Result<usize, ErrorCode> {
         match self.answer(node, FindCoordinatorRequest::of_group(&"g".into()), 0) {
             Some(Response::FindCoordinator(answer)) => {
-                answer.coordinator.map(|(_, node)| usize::from(node.0))
+                answer.coordinator.map(|(_, endpoint)| usize::from(endpoint.node.0))
             }
             other => panic!("{other:?}"),
         }
@@ -203,7 +203,7 @@ fn a_coordinator_resigns_only_for_a_live_leader_and_drops_offsets_of_deleted_top
                 broker_epoch: None,
                 partitions: vec![deleted],
                 topic_ids: Vec::new(),
-                live_brokers: (1..=3).map(|id| (BrokerId(id), NodeId(id as u16))).collect(),
+                live_brokers: (1..=3).map(|id| (BrokerId(id), NodeId(id as u16).into())).collect(),
                 racks: Vec::new(),
             };
             cluster.answer(coordinator, update, 0);

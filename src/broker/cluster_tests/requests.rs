@@ -317,7 +317,7 @@ pub fn register(broker: i32) -> Request {
     broker_registration::BrokerRegistrationRequest {
         broker: BrokerId(broker),
         incarnation: IncarnationId(7),
-        node: NodeId(9),
+        endpoints: NodeId(9).into(),
         rack: None,
         features: Vec::new(),
         log_dirs: None,
@@ -362,12 +362,15 @@ pub fn of_voter(api: ApiKey, epoch: LeaderEpoch) -> Request {
             candidate: id,
             epoch,
             log_end: end,
+            voter_id: None,
             voter: None,
             candidate_directory: None,
             pre_vote: None,
         }
         .into(),
-        ApiKey::BeginQuorumEpoch => begin_quorum_epoch::BeginQuorumEpochRequest { leader: id, epoch }.into(),
+        ApiKey::BeginQuorumEpoch => {
+            begin_quorum_epoch::BeginQuorumEpochRequest { leader: id, epoch, voter_id: None }.into()
+        }
         ApiKey::EndQuorumEpoch => {
             end_quorum_epoch::EndQuorumEpochRequest { leader: id, epoch, preferred_successors: Vec::new() }
                 .into()

@@ -31,7 +31,9 @@ impl Cluster {
             let request = FindCoordinatorRequest { key: "a".into(), key_type: CoordinatorType::Transaction };
             match self.ask_as_producer(live, request.into(), 3_000) {
                 Some(Response::FindCoordinator(answer)) => match answer.coordinator {
-                    Ok((_, node)) if self.broker(usize::from(node.0)).is_some() => {
+                    Ok((_, crate::endpoint::Endpoint { node, .. }))
+                        if self.broker(usize::from(node.0)).is_some() =>
+                    {
                         return usize::from(node.0);
                     }
                     _ => self.run(10_000),

@@ -6,13 +6,12 @@
 //! 2. Every broker responds to a client's Metadata request from its cache, however stale the cache is.
 //! 3. A replica does not follow a leader that is missing from the cached live brokers. A broker that has just started
 //!    must therefore receive UpdateMetadata before LeaderAndIsr.
-//!
-//! Left out: multiple listeners (a broker has one).
 
 use crate::collections::{Collect, SharedSort, SortedMap};
+use crate::endpoint::{Endpoint, Endpoints};
 use crate::error::ErrorCode;
 use crate::group::topics::TopicInfo;
-use crate::ids::{BrokerId, NodeId, Topic, TopicId, TopicPartition};
+use crate::ids::{BrokerId, Topic, TopicId, TopicPartition};
 use crate::messages::leader_and_isr::LeaderAndIsrPartition;
 use crate::messages::metadata::{MetadataRequest, MetadataResponse, PartitionMetadata, TopicMetadata};
 use crate::messages::update_metadata::UpdateMetadataRequest;
@@ -35,7 +34,7 @@ pub struct MetadataCache {
 struct MetadataSnapshot {
     topics: SortedMap<Topic, SortedMap<i32, LeaderAndIsrPartition>>,
     topic_ids: BTreeMap<Topic, TopicId>,
-    live: Vec<(BrokerId, NodeId)>,
+    live: Vec<(BrokerId, Endpoints)>,
     racks: Vec<(BrokerId, Arc<str>)>,
     controller: Option<BrokerId>,
     /// The number of updates so far.
@@ -132,8 +131,8 @@ impl MetadataCache {
         self.snapshot.topics.get(&topic).map(|partitions| partitions.len() as i32)
     }
 
-    /// Returns the id and address of a partition's leader, if the leader is a live broker.
-    pub fn live_leader(&self, partition: TopicPartition) -> Option<(BrokerId, NodeId)> {
+    /// Returns the id and listeners of a partition's leader, if the leader is a live broker.
+    pub fn live_leader(&self, partition: TopicPartition) -> Option<(BrokerId, Endpoints)> {
         let leader = self.snapshot.topics.get(&partition.topic)?.get(&partition.partition)?.leader;
         Some((leader, self.live_broker(leader)?))
     }
@@ -149,13 +148,13 @@ impl MetadataCache {
         self.snapshot.live.len()
     }
 
-    /// Returns the ids and addresses of the live brokers.
-    pub fn live(&self) -> &[(BrokerId, NodeId)] {
+    /// Returns the ids and listeners of the live brokers.
+    pub fn live(&self) -> &[(BrokerId, Endpoints)] {
         &self.snapshot.live
     }
 
-    /// Returns the address of a broker, if it is live.
-    pub fn live_broker(&self, broker: BrokerId) -> Option<NodeId> {
+    /// Returns the listeners of a broker, if it is live.
+    pub fn live_broker(&self, broker: BrokerId) -> Option<Endpoints> {
         let live = &self.snapshot.live;
         live.binary_search_by_key(&broker, |(known, _)| *known).ok().map(|index| live[index].1)
     }
@@ -165,10 +164,10 @@ impl MetadataCache {
         self.snapshot.racks.iter().any(|(known, of)| *known == broker && **of == *rack)
     }
 
-    /// Returns the id and address of the controller, if it is a live broker.
-    pub fn controller(&self) -> Option<(BrokerId, NodeId)> {
+    /// Returns the id of the controller and its listener for brokers, if it is a live broker.
+    pub fn controller(&self) -> Option<(BrokerId, Endpoint)> {
         let controller = self.snapshot.controller?;
-        Some((controller, self.live_broker(controller)?))
+        Some((controller, self.live_broker(controller)?.for_brokers()))
     }
 
     /// Builds the response of broker `itself` to a Metadata request of this version. An unknown topic that is requested
@@ -187,7 +186,12 @@ impl MetadataCache {
         };
         MetadataResponse {
             details: None,
-            brokers: self.snapshot.live.clone(),
+            brokers: self
+                .snapshot
+                .live
+                .iter()
+                .map(|(id, endpoints)| (*id, endpoints.for_clients()))
+                .collect(),
             racks: self.snapshot.racks.clone(),
             controller: self.snapshot.controller,
             topics,
@@ -228,7 +232,7 @@ impl MetadataCache {
 mod tests {
     use super::*;
     use crate::era::Release;
-    use crate::ids::{ControllerEpoch, LeaderEpoch, ZkVersion};
+    use crate::ids::{ControllerEpoch, LeaderEpoch, NodeId, ZkVersion};
 
     fn answer(cache: &MetadataCache, request: &MetadataRequest, release: Release) -> MetadataResponse {
         cache.answer(request, 9, BrokerId(1), &Rules::of(release))
@@ -256,7 +260,7 @@ mod tests {
             broker_epoch: None,
             partitions,
             topic_ids: Vec::new(),
-            live_brokers: live.iter().map(|id| (BrokerId(*id), NodeId(*id as u16))).collect(),
+            live_brokers: live.iter().map(|id| (BrokerId(*id), NodeId(*id as u16).into())).collect(),
             racks: Vec::new(),
         }
     }
@@ -268,7 +272,7 @@ mod tests {
         cache.update(update_request(&[2, 1], vec![state(orders, 2, 4)]));
         let all = MetadataRequest::of(None);
         let response = answer(&cache, &all, Release::new(2, 7, 0));
-        assert_eq!(response.brokers, [(BrokerId(1), NodeId(1)), (BrokerId(2), NodeId(2))]);
+        assert_eq!(response.brokers, [(BrokerId(1), NodeId(1).into()), (BrokerId(2), NodeId(2).into())]);
         let partition = &response.topics[0].partitions.as_ref().expect("known")[0];
         assert_eq!((partition.leader, partition.leader_epoch), (Some(BrokerId(2)), Some(LeaderEpoch(4))));
 
@@ -300,7 +304,7 @@ mod tests {
         let mut cache = MetadataCache::default();
         assert_eq!(cache.controller(), None);
         cache.update(update_request(&[1], vec![]));
-        assert_eq!(cache.controller(), Some((BrokerId(1), NodeId(1))));
+        assert_eq!(cache.controller(), Some((BrokerId(1), NodeId(1).into())));
         cache.update(update_request(&[2], vec![]));
         assert_eq!(cache.controller(), None);
     }

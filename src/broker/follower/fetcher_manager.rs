@@ -10,6 +10,7 @@
 use crate::broker::follower::replica_fetcher::ReplicaFetcher;
 use crate::broker::replica::replica_manager::ReplicaManager;
 use crate::config::BrokerConfig;
+use crate::endpoint::Endpoint;
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, NodeId, TopicPartition};
 use crate::messages::Response;
@@ -36,8 +37,8 @@ pub struct ToFetch {
     pub partition: TopicPartition,
     /// The leader to fetch from.
     pub leader: BrokerId,
-    /// The leader's address.
-    pub node: NodeId,
+    /// The leader's listener for brokers.
+    pub endpoint: Endpoint,
     /// The current leader epoch.
     pub epoch: LeaderEpoch,
 }
@@ -104,15 +105,15 @@ impl FetcherManager {
             let id = fetcher_id(to_fetch.partition, self.config.num_replica_fetchers);
             let key = (to_fetch.leader, id);
             let index = match self.fetchers.binary_search_by_key(&key, ReplicaFetcher::key) {
-                Ok(index) if self.fetchers[index].node() == to_fetch.node => index,
+                Ok(index) if self.fetchers[index].endpoint() == to_fetch.endpoint => index,
                 Ok(index) => {
                     // The leader has a new address: replace the fetcher, and drop its request in flight.
                     self.fetchers[index].shut_down(env);
-                    self.fetchers[index] = ReplicaFetcher::new(key, to_fetch.node, &self.config);
+                    self.fetchers[index] = ReplicaFetcher::new(key, to_fetch.endpoint, &self.config);
                     index
                 }
                 Err(index) => {
-                    self.fetchers.insert(index, ReplicaFetcher::new(key, to_fetch.node, &self.config));
+                    self.fetchers.insert(index, ReplicaFetcher::new(key, to_fetch.endpoint, &self.config));
                     index
                 }
             };

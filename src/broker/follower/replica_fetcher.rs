@@ -34,9 +34,9 @@
 use crate::broker::follower::fetch_state::{FetchState, FetchStates, Phase};
 use crate::broker::follower::fetcher_manager::Calls;
 use crate::broker::replica::replica_manager::ReplicaManager;
-use crate::client::FetchSessionHandler;
+use crate::client::{ExponentialBackoff, FetchSessionHandler};
 use crate::config::BrokerConfig;
-use crate::endpoint::Host;
+use crate::endpoint::Endpoint;
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, LeaderEpoch, NodeId, TopicPartition};
 use crate::messages::fetch::FetchPartition;
@@ -44,7 +44,7 @@ use crate::messages::list_offsets::OffsetQuery;
 use crate::messages::{ApiKey, Request, Response};
 use crate::node::{Channel, ChannelEvent, Disconnected, Effect, Env};
 use crate::rules::replica::truncation::{self, Beginning};
-use crate::time::Time;
+use crate::time::{Micros, Time};
 use std::sync::Arc;
 
 /// A fetcher that replicates partitions from one leader (`ReplicaFetcherThread`).
@@ -52,7 +52,7 @@ use std::sync::Arc;
 pub struct ReplicaFetcher {
     pub(in crate::broker) leader: BrokerId,
     id: u8,
-    node: NodeId,
+    endpoint: Endpoint,
     pub(in crate::broker) config: Arc<BrokerConfig>,
     pub(in crate::broker) connection: Connection,
     pub(in crate::broker) partitions: FetchStates,
@@ -65,6 +65,8 @@ pub struct ReplicaFetcher {
     /// The partitions that the follower's replication throttle keeps out of the next fetch.
     pub(super) throttled: Vec<TopicPartition>,
     in_flight: Option<InFlightRequest>,
+    /// When the connection was established, or has last carried a response.
+    last_active: Time,
     /// The follower's state for its fetch session. It holds the partitions of the Fetch request in flight, and the
     /// fetch parameters (such as the fetch offset) that the leader has cached for them.
     pub(super) session: FetchSessionHandler,
@@ -143,11 +145,11 @@ enum Next {
 
 impl ReplicaFetcher {
     /// A fetcher without partitions, not connected.
-    pub fn new(key: (BrokerId, u8), node: NodeId, config: &Arc<BrokerConfig>) -> ReplicaFetcher {
+    pub fn new(key: (BrokerId, u8), endpoint: Endpoint, config: &Arc<BrokerConfig>) -> ReplicaFetcher {
         ReplicaFetcher {
             leader: key.0,
             id: key.1,
-            node,
+            endpoint,
             config: Arc::clone(config),
             connection: Connection::Closed,
             partitions: FetchStates::default(),
@@ -155,6 +157,7 @@ impl ReplicaFetcher {
             lagging: Vec::new(),
             throttled: Vec::new(),
             in_flight: None,
+            last_active: Time::ZERO,
             session: FetchSessionHandler::default(),
             wanted: Vec::new(),
             last_fetch_versions: None,
@@ -171,13 +174,13 @@ impl ReplicaFetcher {
     }
 
     /// Returns the leader's address.
-    pub fn node(&self) -> NodeId {
-        self.node
+    pub fn endpoint(&self) -> Endpoint {
+        self.endpoint
     }
 
     /// Returns whether this fetcher owns the connection with this address and fetcher id.
     pub fn is_on(&self, to: NodeId, id: u8) -> bool {
-        self.node == to && self.id == id
+        self.endpoint.node == to && self.id == id
     }
 
     /// Returns whether `call` identifies the fetcher's request in flight.
@@ -262,6 +265,11 @@ impl ReplicaFetcher {
     pub fn run(&mut self, calls: &mut Calls, replicas: &mut ReplicaManager, env: &mut Env<'_>) {
         if let Some(backoff) = self.backoff.take_if(|backoff| backoff.until <= env.now) {
             backoff.failed.iter().for_each(|partition| self.delay(*partition, env.now));
+            if matches!(self.connection, Connection::Connected(_))
+                && env.now.since(self.last_active) > self.max_idle()
+            {
+                self.disconnect(env);
+            }
         }
         while self.in_flight.is_none() && self.backoff.is_none() {
             if replicas.throttles.is_some() {
@@ -275,8 +283,8 @@ impl ReplicaFetcher {
                     self.backoff = Some(Backoff { until, failed: Vec::new() });
                 }
                 (_, Connection::Closed) => {
-                    env.connect(self.node, self.channel(), Host::Name(self.node));
-                    let expires_at = env.now + self.config.replica_socket_timeout;
+                    env.connect(self.endpoint.node, self.channel(), self.endpoint.host);
+                    let expires_at = env.now + self.connect_timeout(&calls.era, env);
                     self.transition(Connection::Connecting { expires_at });
                     return;
                 }
@@ -305,7 +313,9 @@ impl ReplicaFetcher {
         env: &mut Env<'_>,
     ) {
         match (event, self.connection) {
-            (ChannelEvent::Connected { peer, .. }, Connection::Connecting { .. }) => {
+            (ChannelEvent::Connected { peer, answered_by, .. }, Connection::Connecting { .. }) => {
+                env.note_if_misrouted(self.endpoint.node, answered_by);
+                self.last_active = env.now;
                 self.on_connected(&peer, &calls.era, replicas);
             }
             (ChannelEvent::Failed, Connection::Connecting { .. }) => {
@@ -330,6 +340,7 @@ impl ReplicaFetcher {
         env: &mut Env<'_>,
     ) {
         let Some(in_flight) = self.in_flight.take() else { return };
+        self.last_active = env.now;
         match (answer, in_flight.kind) {
             (Ok(Response::Fetch(response)), RequestKind::Fetch) => {
                 self.on_fetched(&response, &calls.era, replicas, env);
@@ -403,6 +414,21 @@ impl ReplicaFetcher {
         }
     }
 
+    /// Returns how long an attempt to connect may take. The fetcher discards the state of a failed connection, so the
+    /// timeout does not grow, and each attempt looks the host up (`BrokerBlockingSender`).
+    fn connect_timeout(&self, era: &Era, env: &mut Env<'_>) -> Micros {
+        let (setup, limit) = (
+            ExponentialBackoff::of_server_connections(&self.config, &era.rules),
+            self.config.replica_socket_timeout,
+        );
+        setup.map_or(limit, |setup| setup.wait(0, env.entropy).min(limit))
+    }
+
+    /// Returns `connections.max.idle.ms`.
+    fn max_idle(&self) -> Micros {
+        self.config.threads.connections_max_idle.unwrap_or(Micros(u64::MAX))
+    }
+
     fn channel(&self) -> Channel {
         Channel::Fetcher(self.id)
     }
@@ -426,7 +452,7 @@ impl ReplicaFetcher {
     }
 
     fn disconnect(&mut self, env: &mut Env<'_>) {
-        env.push(Effect::Disconnect { to: self.node, channel: self.channel() });
+        env.push(Effect::Disconnect { to: self.endpoint.node, channel: self.channel() });
         self.transition(Connection::Closed);
     }
 
@@ -443,15 +469,16 @@ impl ReplicaFetcher {
         assert!(self.in_flight.is_none(), "the fetcher for broker {leader} already has a request in flight");
         let call = calls.new_call();
         env.push(Effect::Send {
-            to: self.node,
+            to: self.endpoint.node,
             channel: self.channel(),
             call,
             version,
             expects_answer: true,
             request,
         });
-        self.in_flight =
-            Some(InFlightRequest { call, expires_at: env.now + self.config.request_timeout, kind });
+        // A request in flight does not keep an idle connection open.
+        let expires_at = env.now + self.config.request_timeout.min(self.max_idle());
+        self.in_flight = Some(InFlightRequest { call, expires_at, kind });
     }
 
     fn on_connected(&mut self, peer: &Era, own: &Era, replicas: &ReplicaManager) {

@@ -96,7 +96,8 @@ impl Fixture {
         self.make_follower(partition, epoch);
         let partition = TopicPartition::parse(partition).expect("a partition");
         self.fetchers.remove(partition);
-        let to_fetch = ToFetch { partition, leader: LEADER, node: NodeId(2), epoch: LeaderEpoch(epoch) };
+        let to_fetch =
+            ToFetch { partition, leader: LEADER, endpoint: NodeId(2).into(), epoch: LeaderEpoch(epoch) };
         self.fetchers.add(&[to_fetch], &mut self.replicas, &mut self.env.env());
         self.note_effects();
     }

@@ -9,6 +9,7 @@ use super::offsets::Describing;
 use super::partitions::Write;
 use crate::broker::data_plane::DataPlane;
 use crate::broker::groups::InternalTopic;
+use crate::client::network_client::Link;
 use crate::client::{ExponentialBackoff, NetworkClient, Readiness, Route};
 use crate::collections::SortedMap;
 use crate::common::{Component, SHARE_STATE_TOPIC};
@@ -160,11 +161,16 @@ impl Persister {
         });
     }
 
+    /// Fails the calls that have waited for a connection, which could not be opened.
+    fn fail_unsent(&mut self, node: NodeId, env: &mut Env<'_>) {
+        for call in self.unsent.remove(&node).unwrap_or_default() {
+            self.fail(call, true, ErrorCode::NETWORK_EXCEPTION, env);
+        }
+    }
+
     pub fn handle(&mut self, input: Input, env: &mut Env<'_>) {
         if let Input::Channel { to, event: ChannelEvent::Failed, .. } = &input {
-            for call in self.unsent.remove(to).unwrap_or_default() {
-                self.fail(call, true, ErrorCode::NETWORK_EXCEPTION, env);
-            }
+            self.fail_unsent(*to, env);
         }
         let Some((id, response)) = self.network.handle(input, env) else { return };
         for (index, call) in self.in_flight.remove(&id).unwrap_or_default().into_iter().enumerate() {
@@ -198,7 +204,18 @@ impl Persister {
 
     /// Sends the calls that are due. `__share_group_state` has this many partitions.
     pub fn send(&mut self, partitions: i32, data: &mut DataPlane, env: &mut Env<'_>) {
+        let now = env.now;
+        let is_connecting = |network: &NetworkClient, node: NodeId| {
+            network.link(Route { node, channel: Channel::Coordinator }, now) == Link::Connecting
+        };
+        let awaited =
+            Vec::from_iter(self.unsent.keys().copied().filter(|node| is_connecting(&self.network, *node)));
         self.network.poll(env);
+        for node in awaited {
+            if !is_connecting(&self.network, node) {
+                self.fail_unsent(node, env);
+            }
+        }
         while let Some(id) = self.network.next_lost() {
             for call in self.in_flight.remove(&id).unwrap_or_default() {
                 self.fail(call, true, ErrorCode::NETWORK_EXCEPTION, env);
@@ -217,7 +234,10 @@ impl Persister {
                 data.missing_topic = Some(InternalTopic::ShareState);
             }
             match data.replicas.metadata.live_leader(partition) {
-                Some((_, node)) => self.unsent.entry(node).or_default().push(call),
+                Some((_, leader)) => {
+                    self.network.learn(leader.for_brokers(), Channel::Coordinator);
+                    self.unsent.entry(leader.node).or_default().push(call);
+                }
                 None => self.fail(call, false, ErrorCode::COORDINATOR_NOT_AVAILABLE, env),
             }
         }

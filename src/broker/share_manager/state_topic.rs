@@ -116,7 +116,12 @@ impl StateTopic {
             }
             for store in stores {
                 let (ticket, partition) = (store.ticket, store.partition);
-                match data.replicas.append_as_leader(partition, data.records_of(store, env), data.node, env) {
+                match data.replicas.append_as_leader(
+                    partition,
+                    data.records_of(store, env),
+                    data.endpoints.node,
+                    env,
+                ) {
                     Ok(offsets) => self.appended.add(partition.partition, ticket, offsets),
                     Err(error) => self.coordinator.on_stored(ticket, Err(error), changes),
                 }

@@ -25,7 +25,7 @@ impl NetworkClient {
     /// Returns the earliest time at which a connection reaches `connections.max.idle.ms`.
     #[inline]
     pub(super) fn next_idle(&self) -> Time {
-        // The clients inside brokers and controllers have no idle timeout, and are asked after every event.
+        // A broker's client for the controller has no idle timeout, and is asked after every event.
         if self.max_idle.is_none() {
             return Time::NEVER;
         }

@@ -77,8 +77,8 @@ impl NetworkClient {
         let max_in_flight = self.settings.max_in_flight;
         let ignores_bootstrap = self.ignores_bootstrap_connections();
         let known = |index: &usize| {
-            let route = &self.connections[*index].route;
-            self.is_for_data(route) && !(ignores_bootstrap && self.bootstrap.is_connection_to(route.node))
+            let connection = &self.connections[*index];
+            self.is_for_data(&connection.route) && !(ignores_bootstrap && connection.is_bootstrap)
         };
         let all = || (0..self.connections.len()).filter(known);
         // Rank the connections, where a lower value is better. Established connections are ranked by their number of

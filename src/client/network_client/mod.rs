@@ -15,23 +15,25 @@
 //! 7. A client closes idle connections (`idle`).
 //! 8. A client that is above a quota sends nothing during the throttle time (`throttle`).
 //! 9. A client that has a user logs in on each connection before it uses it (`login`).
+//! 10. A connection goes to the host that the client has last learnt for the broker (`hosts`).
 //!
 //! Left out: up to 2.2, Kafka chooses between a new connection and an idle one. This client always uses the idle one.
 
 mod bootstrap;
+mod hosts;
 mod idle;
 mod inspection;
 mod login;
 mod metadata_updater;
+mod settings;
 mod throttle;
 
 use super::Awaited;
-use super::backoff::ExponentialBackoff;
 use super::connections::{Connection, ConnectionState, InFlightRequest, Route};
 use super::metadata::Metadata;
 use crate::common::Component;
-use crate::config::{BrokerConfig, ConsumerConfig, ProducerConfig};
-use crate::endpoint::Host;
+use crate::config::BrokerConfig;
+use crate::endpoint::{Endpoint, Host};
 use crate::era::{Era, Release};
 use crate::error::ErrorCode;
 use crate::ids::{CallId, NodeId, TopicPartition};
@@ -42,83 +44,9 @@ use crate::rules::Rules;
 use crate::time::{Micros, Time};
 use bootstrap::Bootstrap;
 pub use inspection::Link;
+pub use settings::ClientSettings;
 use std::collections::VecDeque;
 use std::sync::Arc;
-
-/// The network settings that producers and consumers have in common.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct ClientSettings {
-    /// `request.timeout.ms`.
-    pub request_timeout: Micros,
-    /// The reconnect back-off, which grows from `reconnect.backoff.ms` to `reconnect.backoff.max.ms`.
-    pub reconnect: ExponentialBackoff,
-    /// The retry back-off, which grows from `retry.backoff.ms` to `retry.backoff.max.ms`.
-    pub retry: ExponentialBackoff,
-    /// `metadata.max.age.ms`.
-    pub metadata_max_age: Micros,
-    /// The connection setup timeout, which grows from `socket.connection.setup.timeout.ms` to
-    /// `socket.connection.setup.timeout.max.ms`. `None` means no timeout, as before Kafka 2.7.
-    pub connection_setup: Option<ExponentialBackoff>,
-    /// The maximum number of in-flight requests on one connection.
-    pub max_in_flight: usize,
-    /// Whether the client returns to `bootstrap.servers` when no known broker is available
-    /// (`metadata.recovery.strategy`).
-    pub rebootstraps: bool,
-}
-
-/// Implements the conversion from a producer's or consumer's config to `ClientSettings`, the network settings that both
-/// have. The conversion does not copy `max_in_flight`, because each client sets that limit itself.
-macro_rules! settings_of {
-    ($($config:ty),*) => {$(
-        impl From<&$config> for ClientSettings {
-            fn from(config: &$config) -> ClientSettings {
-                let setup = config.connection_setup_timeout;
-                let setup = setup.zip(config.connection_setup_timeout_max.or(setup));
-                ClientSettings {
-                    request_timeout: config.request_timeout,
-                    reconnect: ExponentialBackoff::new(config.reconnect_backoff, config.reconnect_backoff_max),
-                    retry: ExponentialBackoff::new(config.retry_backoff, config.retry_backoff_max),
-                    metadata_max_age: config.metadata_max_age,
-                    connection_setup: setup.map(|(first, max)| ExponentialBackoff::new(first, max)),
-                    max_in_flight: usize::MAX,
-                    rebootstraps: config
-                        .recovery
-                        .as_ref()
-                        .is_some_and(|strategy| strategy.eq_ignore_ascii_case("rebootstrap")),
-                }
-            }
-        }
-    )*};
-}
-
-settings_of!(ProducerConfig, ConsumerConfig);
-
-impl ClientSettings {
-    /// Creates the settings of a server or a tool that has one request in flight on a connection, and whose metadata
-    /// does not expire. Its back-offs do not grow.
-    pub(crate) fn sequential(request_timeout: Micros, retry_backoff: Micros) -> ClientSettings {
-        const RECONNECT: Micros = Micros::from_millis(50);
-        ClientSettings {
-            request_timeout,
-            reconnect: ExponentialBackoff::new(RECONNECT, RECONNECT),
-            retry: ExponentialBackoff::new(retry_backoff, retry_backoff),
-            metadata_max_age: Micros(u64::MAX),
-            connection_setup: None,
-            max_in_flight: 1,
-            rebootstraps: false,
-        }
-    }
-
-    /// Enables or disables `socket.connection.setup.timeout.ms`, according to the Kafka behaviour that is being
-    /// simulated (see `rules::setup_timeout`). If the timeout is enabled in a release that is too old to have the
-    /// setting, Kafka's defaults apply: 10 seconds at first, growing to 30 seconds.
-    pub fn by_rules(self, rules: &Rules) -> ClientSettings {
-        let by_default = ExponentialBackoff::new(Micros::from_millis(10_000), Micros::from_millis(30_000));
-        let connection_setup =
-            rules.setup_timeout.is_own().then(|| self.connection_setup.unwrap_or(by_default));
-        ClientSettings { connection_setup, ..self }
-    }
-}
 
 /// Whether a request can be sent to a broker.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -172,6 +100,8 @@ pub struct NetworkClient {
     /// The connections on which a broker has returned a throttle time, each with the end of that time.
     throttled: Vec<(Route, Time)>,
     bootstrap: Bootstrap,
+    /// The hosts of the routes whose node does not advertise its name.
+    hosts: Vec<(Route, Host)>,
     metadata_call: Option<MetadataCall>,
     /// A node can have several network clients. This number identifies the client, and is part of the id of each
     /// request that it sends (`CallId`).
@@ -191,8 +121,9 @@ pub struct NetworkClient {
 impl NetworkClient {
     /// Creates a network client that behaves like the Kafka release in `era`. At first it knows only the `bootstrap`
     /// brokers.
-    pub fn new(era: Era, settings: ClientSettings, bootstrap: Vec<NodeId>) -> NetworkClient {
-        let mut metadata = Metadata::new(&era, settings.retry, settings.metadata_max_age, bootstrap);
+    pub fn new(era: Era, settings: ClientSettings, bootstrap: Vec<Endpoint>) -> NetworkClient {
+        let nodes = bootstrap.iter().map(|server| server.node).collect();
+        let mut metadata = Metadata::new(&era, settings.retry, settings.metadata_max_age, nodes);
         if settings.rebootstraps {
             metadata.remember_bootstrap();
         }
@@ -204,7 +135,8 @@ impl NetworkClient {
             idle_at: Vec::new(),
             max_idle: None,
             throttled: Vec::new(),
-            bootstrap: Bootstrap::UNUSED,
+            bootstrap: Bootstrap::new(bootstrap),
+            hosts: Vec::new(),
             metadata_call: None,
             part: 0,
             calls: 0,
@@ -218,7 +150,9 @@ impl NetworkClient {
     /// Creates the client with which a component of a broker sends requests to other brokers, one at a time.
     pub(crate) fn between_brokers(config: &BrokerConfig, era: &Era, component: Component) -> NetworkClient {
         let settings = ClientSettings::sequential(config.request_timeout, Micros::from_millis(50));
-        NetworkClient::new(era.clone(), settings, Vec::new()).of_part(component.number())
+        let mut client = NetworkClient::new(era.clone(), settings.in_server(config, &era.rules), Vec::new());
+        client.set_max_idle(config.threads.connections_max_idle);
+        client.of_part(component.number())
     }
 
     /// Returns how long to wait after this many failures in a row (`retry.backoff.ms`).
@@ -248,6 +182,10 @@ impl NetworkClient {
     /// caller sent. Requests that failed because of a disconnect are returned by [`Self::next_lost`] instead.
     pub fn handle(&mut self, input: Input, env: &mut Env<'_>) -> Option<(CallId, Response)> {
         match input {
+            Input::Start => {
+                self.resolve_bootstrap_servers(env);
+                None
+            }
             Input::Channel { to, channel, event } => {
                 self.on_channel(Route { node: to, channel }, event, env);
                 None
@@ -322,6 +260,9 @@ impl NetworkClient {
         if !self.throttled.is_empty() {
             self.throttled.retain(|(_, until)| *until > env.now);
         }
+        if self.bootstrap.resolves_at <= env.now {
+            self.resolve_bootstrap_servers(env);
+        }
         self.rebootstrap_if_triggered(env);
         self.maybe_update_metadata(env);
     }
@@ -354,6 +295,7 @@ impl NetworkClient {
     fn next_timer(&self, now: Time) -> Time {
         self.next_metadata(now)
             .min(self.bootstrap.triggers_at)
+            .min(self.bootstrap.resolves_at)
             .min(self.next_idle())
             .min(self.next_unthrottle(now))
     }
@@ -451,7 +393,7 @@ impl NetworkClient {
     ) -> CallId {
         let index = self.connection(to);
         let call = self.next_call();
-        self.classify_connection(index);
+        self.classify_connection(index, env);
         self.mark_active(index, env.now);
         let connection = &mut self.connections[index];
         assert!(
@@ -485,22 +427,6 @@ impl NetworkClient {
         self.connections.iter().position(has_it)
     }
 
-    fn connect(&mut self, index: usize, env: &mut Env<'_>) {
-        self.classify_connection(index);
-        let connection = &mut self.connections[index];
-        let give_up_at = match &self.settings.connection_setup {
-            Some(time) => env.now + time.wait(connection.setup_failures, env.entropy),
-            None => Time::NEVER,
-        };
-        connection.transition_to(ConnectionState::Connecting { give_up_at });
-        if self.era.rules.reconnect_wait.forgets() {
-            connection.failures = 0;
-        }
-        connection.last_attempt = env.now;
-        let Route { node: to, channel } = connection.route;
-        env.connect(to, channel, Host::Name(to));
-    }
-
     fn on_channel(&mut self, to: Route, event: ChannelEvent, env: &mut Env<'_>) {
         let index = self.connection(to);
         match (event, &self.connections[index].state) {
@@ -513,9 +439,9 @@ impl NetworkClient {
                 connection.setup_failures = 0;
             }
             (
-                ChannelEvent::Connected { peer, .. },
+                ChannelEvent::Connected { peer, answered_by, .. },
                 ConnectionState::Connecting { .. } | ConnectionState::CheckingApiVersions { .. },
-            ) => self.on_connected(index, peer, env),
+            ) => self.on_answered(index, peer, answered_by, env),
             (ChannelEvent::Failed, ConnectionState::Connecting { .. })
             | (
                 ChannelEvent::Disconnected,
@@ -542,10 +468,17 @@ impl NetworkClient {
         let timed_out = loss == Loss::TimedOut;
         if connection.is_connecting() {
             connection.setup_failures += 1;
+            let host = connection.addresses.host;
+            if matches!(host, Host::Address(_)) && loss != Loss::OnPurpose {
+                env.note(|| Note::Client(ClientNote::AdvertisedHostFailed { node, host }));
+            }
         } else if loss == Loss::Idle {
             env.note(|| Note::Client(ClientNote::IdleConnectionClosed { node }));
         } else if loss != Loss::OnPurpose {
             env.note(|| Note::Client(ClientNote::ConnectionLost { node, timed_out }));
+        }
+        if !connection.is_connecting() {
+            connection.addresses.on_disconnect(self.era.rules.address_lookup);
         }
         if connection.checks_versions() {
             // The caller knows nothing of the request for the login.
@@ -609,6 +542,7 @@ impl NetworkClient {
         let wait = self.settings.reconnect.wait(connection.failures, env.entropy);
         connection.failures += 1;
         connection.transition_to(ConnectionState::Disconnected { retry_at: env.now + wait });
+        self.replace_if_due(index, env);
     }
 
     fn on_response(
@@ -635,16 +569,24 @@ impl NetworkClient {
         if response.throttle_time() > Micros::ZERO {
             self.on_throttled(index, &response, env);
         }
+        let broker = self.connections[index].reached;
+        self.replace_if_due(index, env);
         match (self.metadata_call, response) {
             (Some(asked), Response::Metadata(answer)) if asked.call == call => {
                 self.metadata_call = None;
+                self.use_brokers(&answer.brokers, env);
                 let changes = self.metadata.update(answer, asked.version, env);
                 if !self.metadata.has_failed() {
                     self.bootstrap.triggers_at = Time::NEVER;
                 }
-                let broker = asked.node;
                 env.note(|| Note::Client(ClientNote::MetadataRefreshed { broker, changes }));
                 None
+            }
+            (_, Response::FindCoordinator(found)) => {
+                if let Ok((_, coordinator)) = found.coordinator {
+                    self.learn(coordinator, Channel::Coordinator);
+                }
+                Some((call, found.into()))
             }
             (_, response) => Some((call, response)),
         }

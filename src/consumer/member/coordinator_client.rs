@@ -185,7 +185,7 @@ impl Consumer {
                     let group = member.membership.group().clone();
                     env.note(|| Note::Client(ClientNote::CoordinatorFound { group, broker }));
                 }
-                member.membership.on_find_coordinator(answer.coordinator, now);
+                member.membership.on_find_coordinator(answer.coordinator.map(|(id, it)| (id, it.node)), now);
                 if let Err(error) = answer.coordinator {
                     self.throw_unless_retriable(error);
                     self.back_off(Failed::Search, env);

@@ -171,7 +171,7 @@ impl Membership {
         }
         match response {
             Response::FindCoordinator(found) => match found.coordinator {
-                Ok((_, node)) => self.coordinator = Some(node),
+                Ok((_, endpoint)) => self.coordinator = Some(endpoint.node),
                 Err(error) => {
                     self.unthrown = self.unthrown.or((!error.is_retriable()).then_some(error));
                     self.retry(true, context);

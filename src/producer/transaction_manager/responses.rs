@@ -4,6 +4,7 @@ use super::errors::{as_thrown, deciding_rule};
 use super::requests::{RequestBody, RetryBackoff, TxnRequest};
 use super::{Producer, State};
 use crate::command::ClientError;
+use crate::endpoint::Endpoint;
 use crate::error::ErrorCode;
 use crate::ids::TopicPartition;
 use crate::messages::Response;
@@ -35,7 +36,7 @@ impl Producer {
         let job = self.take_in_flight_request();
         match (&job.body, response) {
             (RequestBody::Find(kind, key), Response::FindCoordinator(answer)) => match answer.coordinator {
-                Ok((broker, node)) => {
+                Ok((broker, Endpoint { node, .. })) => {
                     let requests = &mut self.transactions_mut().requests;
                     match kind {
                         CoordinatorType::Group => requests.of_group = Some((key.clone(), node)),

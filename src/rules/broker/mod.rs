@@ -40,6 +40,8 @@ pub mod snapshot_order;
 pub mod startup_order;
 pub mod stop_replica;
 pub mod stopped_replica;
+pub mod taken_endpoint;
 pub mod token_session;
 pub mod trimmed_epochs;
 pub mod unread_settings;
+pub mod zookeeper_address;

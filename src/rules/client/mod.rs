@@ -1,7 +1,9 @@
 //! Release-dependent behaviour of producers and consumers.
 
+pub mod address_lookup;
 pub mod blocking_calls;
 pub mod busy_broker;
+pub mod changed_host;
 pub mod closing_producer;
 pub mod compacted_topic;
 pub mod default_idempotence;
@@ -56,3 +58,4 @@ pub mod unanswered_batch;
 pub mod unconfirmed_epoch;
 pub mod validated_partitions;
 pub mod wrapped_sequence;
+pub mod wrong_broker;

@@ -6,8 +6,9 @@
 //! missing from the list cannot be fetched from, and from 3.3 cannot join an ISR. No ZooKeeper-based release fixes
 //! this. In KRaft, metadata is an ordered log (KIP-631).
 
+use crate::endpoint::Endpoints;
 use crate::era::Release;
-use crate::ids::{BrokerId, NodeId};
+use crate::ids::BrokerId;
 
 rule! {
     /// Which other brokers a broker treats as alive.
@@ -24,12 +25,12 @@ impl LiveBrokers {
     /// Computes which brokers a broker treats as alive after an UpdateMetadata request. `reported` is the request's
     /// list of live brokers, and is modified in place to hold the result. `before` is the list that the broker used
     /// until now.
-    pub fn correct(self, reported: &mut Vec<(BrokerId, NodeId)>, before: &[(BrokerId, NodeId)]) {
+    pub fn correct(self, reported: &mut Vec<(BrokerId, Endpoints)>, before: &[(BrokerId, Endpoints)]) {
         match self {
             LiveBrokers::ToldLast => {}
             LiveBrokers::EverTold => {
                 let is_missing =
-                    |(broker, _): &&(BrokerId, NodeId)| reported.iter().all(|(known, _)| known != broker);
+                    |(broker, _): &&(BrokerId, Endpoints)| reported.iter().all(|(known, _)| known != broker);
                 let missing: Vec<_> = before.iter().filter(is_missing).copied().collect();
                 reported.extend(missing);
             }
@@ -40,11 +41,13 @@ impl LiveBrokers {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ids::NodeId;
     use crate::rules::Rule;
 
     #[test]
     fn a_list_replaces_the_one_before() {
-        let ids = |ids: &[i32]| ids.iter().map(|id| (BrokerId(*id), NodeId(*id as u16))).collect::<Vec<_>>();
+        let ids =
+            |ids: &[i32]| ids.iter().map(|id| (BrokerId(*id), NodeId(*id as u16).into())).collect::<Vec<_>>();
         // Each row of this test has four lists of live brokers:
         //
         // - `before`: the list that a broker has.

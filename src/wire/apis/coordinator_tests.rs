@@ -79,7 +79,7 @@ fn respond(request: &Request, error: Option<ErrorCode>, topic_id: TopicId) -> Re
             metadata::MetadataResponse { topics, ..Default::default() }.into()
         }
         Request::FindCoordinator(_) => find_coordinator::FindCoordinatorResponse {
-            coordinator: outcome(error, (BrokerId(2), NodeId(2))),
+            coordinator: outcome(error, (BrokerId(2), NodeId(2).into())),
         }
         .into(),
         Request::JoinGroup(join) => {

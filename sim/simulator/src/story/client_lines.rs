@@ -8,9 +8,19 @@ use crate::base::nodes::Process;
 use crate::base::record_name::RecordName;
 use kafka::command::Delivery;
 use kafka::consumer::application::AfterException;
+use kafka::endpoint::{Address, Host};
 use kafka::ids::{Offset, TopicPartition};
 use kafka::messages::produce::Acks;
 use kafka::note::ClientNote;
+
+/// Returns the level of detail at which a story tells that a connection has ended. Brokers, controllers and admin tools
+/// have many connections, and other lines already report the effects of losing one.
+fn zoom_of_connections(context: &LineContext<'_>) -> Zoom {
+    match &*context.nodes.slot(context.node).process {
+        Process::Producer(_) | Process::Consumer(_) | Process::Custom(_) => Zoom::Story,
+        _ => Zoom::Messages,
+    }
+}
 
 /// Returns the story line for an event that a client reports, such as a metadata refresh. Returns `None` if the line is
 /// too detailed for the story level.
@@ -131,6 +141,36 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
         ClientNote::Rebootstraps => {
             once("cannot reach any known broker: discards its metadata, and uses bootstrap.servers again")
         }
+        ClientNote::LookupFailed { host: Host::Name(node) } => {
+            once(format!("cannot resolve the name of {} (UnknownHostException)", context.nodes.name(*node)))
+        }
+        ClientNote::LookupFailed { .. } => {
+            once("cannot resolve the name of all brokers (UnknownHostException)")
+        }
+        ClientNote::AddressReused { node, .. } => once(format!(
+            "tries the address that it has kept for {} again, without a lookup",
+            context.nodes.name(*node)
+        )),
+        ClientNote::AdvertisedHostFailed { node, host } => {
+            let host = match host {
+                Host::Address(Address::Loopback) => "localhost, which that node advertises",
+                Host::Address(Address::Stable(_)) => "its stable address",
+                _ => "the address that it knows",
+            };
+            once(format!("cannot connect to {} at {host}", context.nodes.name(*node)))
+        }
+        ClientNote::WrongBroker { wanted, reached } => {
+            let (wanted, reached) = (context.nodes.name(*wanted), context.nodes.name(*reached));
+            once(format!(
+                "connects to the address that it has for {wanted}, and reaches {reached} WITHOUT NOTICING"
+            ))
+        }
+        ClientNote::WrongBrokerRefused { wanted, reached } => {
+            let (wanted, reached) = (context.nodes.name(*wanted), context.nodes.name(*reached));
+            once(format!(
+                "wants {wanted}, but {reached} answers REBOOTSTRAP_REQUIRED: uses bootstrap.servers again"
+            ))
+        }
         ClientNote::TopicForgotten { topic } => {
             plain(Zoom::Story, format!("expires the metadata of idle topic {topic}"))
         }
@@ -146,7 +186,10 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
         }
         ClientNote::IdleConnectionClosed { node } => {
             let node = context.nodes.name(*node);
-            plain(Zoom::Story, format!("closes its idle connection to {node} (connections.max.idle.ms)"))
+            plain(
+                zoom_of_connections(context),
+                format!("closes its idle connection to {node} (connections.max.idle.ms)"),
+            )
         }
         ClientNote::ConnectionLost { node, timed_out } => {
             let node = context.nodes.name(*node);
@@ -154,17 +197,9 @@ pub(super) fn client(note: &ClientNote, context: &LineContext<'_>) -> Option<Wor
                 true => format!("times out waiting for {node} and disconnects"),
                 false => format!("loses its connection to {node}"),
             };
-            // At the default level of detail, print a lost connection only for an application's client. Brokers,
-            // controllers and admin tools have many connections, and other lines already report the effects of losing
-            // one.
-            let is_application = matches!(
-                &*context.nodes.slot(context.node).process,
-                Process::Producer(_) | Process::Consumer(_) | Process::Custom(_)
-            );
-            let zoom = if is_application { Zoom::Story } else { Zoom::Messages };
             // A client can time out and disconnect again and again. Print only the first such disconnection, and count
             // the repetitions. A disconnection for any other reason is printed every time.
-            Wording { once: *timed_out, ..plain(zoom, text) }
+            Wording { once: *timed_out, ..plain(zoom_of_connections(context), text) }
         }
         ClientNote::PositionChecked { epoch, end_offset, position, partition } => plain(
             Zoom::Story,

@@ -183,9 +183,9 @@ fn different_responses_have_different_hashes() {
     );
     vary!(
         all,
-        FindCoordinatorResponse { coordinator: Ok((BrokerId(1), NodeId(1))) },
-        |it| it.coordinator = Ok((BrokerId(2), NodeId(1))),
-        |it| it.coordinator = Ok((BrokerId(1), NodeId(2))),
+        FindCoordinatorResponse { coordinator: Ok((BrokerId(1), NodeId(1).into())) },
+        |it| it.coordinator = Ok((BrokerId(2), NodeId(1).into())),
+        |it| it.coordinator = Ok((BrokerId(1), NodeId(2).into())),
         |it| it.coordinator = Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
     );
     let member = JoinedMember { member: "m".into(), instance: None, subscription: Bytes::new() };

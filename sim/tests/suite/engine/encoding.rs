@@ -216,14 +216,15 @@ fn requests() -> Vec<Request> {
         broker_epoch: None,
         partitions: vec![leadership()],
         topic_ids: Vec::new(),
-        live_leaders: vec![(BrokerId(1), NodeId(1))],
+        live_leaders: vec![(BrokerId(1), NodeId(1).into())],
     };
     let controls = variations!(
         control,
         controller = BrokerId(2),
         controller_epoch = ControllerEpoch(2),
         broker_epoch = Some(BrokerEpoch(0)),
-        live_leaders[0].1 = NodeId(2),
+        live_leaders[0].1 = NodeId(2).into(),
+        live_leaders[0].1.host = kafka::endpoint::Host::AllBrokers,
     );
     all.extend(controls.into_iter().map(Into::into));
     for changed in leaderships() {
@@ -233,7 +234,7 @@ fn requests() -> Vec<Request> {
             broker_epoch: Some(BrokerEpoch(4)),
             partitions: vec![changed],
             topic_ids: Vec::new(),
-            live_brokers: vec![(BrokerId(1), NodeId(1))],
+            live_brokers: vec![(BrokerId(1), NodeId(1).into())],
             racks: vec![(BrokerId(1), "a".into())],
         };
         all.push(request.into());
@@ -296,6 +297,7 @@ fn requests() -> Vec<Request> {
             candidate: one,
             epoch,
             log_end,
+            voter_id: None,
             voter: None,
             candidate_directory: None,
             pre_vote: None
@@ -310,7 +312,7 @@ fn requests() -> Vec<Request> {
     );
     all.extend(votes.into_iter().map(Into::into));
     let begins = variations!(
-        BeginQuorumEpochRequest { leader: one, epoch },
+        BeginQuorumEpochRequest { leader: one, epoch, voter_id: None },
         leader = BrokerId(2),
         epoch = LeaderEpoch(2)
     );
@@ -346,10 +348,10 @@ fn znodes() -> Vec<ZnodeData> {
         variations!(held, replicas = vec![], adding = vec![BrokerId(2)], removing = vec![BrokerId(2)]);
     let mut all = vec![
         ZnodeData::Empty,
-        ZnodeData::Broker { node: NodeId(1), rack: None, timestamp: Timestamp(1) },
-        ZnodeData::Broker { node: NodeId(2), rack: None, timestamp: Timestamp(1) },
-        ZnodeData::Broker { node: NodeId(1), rack: Some("".into()), timestamp: Timestamp(1) },
-        ZnodeData::Broker { node: NodeId(1), rack: None, timestamp: Timestamp(2) },
+        ZnodeData::Broker { endpoints: NodeId(1).into(), rack: None, timestamp: Timestamp(1) },
+        ZnodeData::Broker { endpoints: NodeId(2).into(), rack: None, timestamp: Timestamp(1) },
+        ZnodeData::Broker { endpoints: NodeId(1).into(), rack: Some("".into()), timestamp: Timestamp(1) },
+        ZnodeData::Broker { endpoints: NodeId(1).into(), rack: None, timestamp: Timestamp(2) },
         ZnodeData::Controller { broker: BrokerId(1), timestamp: Timestamp(1) },
         ZnodeData::ControllerEpoch(ControllerEpoch(1)),
         ZnodeData::Config(Arc::new(BTreeMap::from([("a".to_owned(), "b".to_owned())]))),
@@ -485,7 +487,7 @@ fn responses() -> Vec<Response> {
         isr = vec![BrokerId(1)],
     );
     let metadata = |partitions, controller, node| MetadataResponse {
-        brokers: vec![(BrokerId(1), NodeId(node))],
+        brokers: vec![(BrokerId(1), NodeId(node).into())],
         controller,
         topics: vec![TopicMetadata { topic: Topic::new("orders"), topic_id: None, partitions }],
         ..Default::default()

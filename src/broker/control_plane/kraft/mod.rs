@@ -132,7 +132,7 @@ impl KRaftControl {
                 .node(config.id)
                 .map(|_| Box::new(QuorumController::new(config.id, config, era))),
             snapshots: SnapshotGenerator::new(config),
-            network: NetworkClient::new((**era).clone(), settings, Vec::new())
+            network: NetworkClient::new((**era).clone(), settings.in_server(config, &era.rules), Vec::new())
                 .of_part(Component::KRaftControllerChannels.number()),
             lifecycle: Lifecycle::new(),
             is_busy_with_logs: false,
@@ -210,6 +210,11 @@ impl KRaftControl {
             let incarnation = IncarnationId(draw() << 64 | draw());
             self.lifecycle.start(incarnation, env.now, data.config.initial_broker_registration_timeout);
             self.raft.start(env);
+            for voter in &self.quorum.voters {
+                for channel in [Channel::Heartbeat, Channel::ToController, Channel::Forwarding] {
+                    self.network.learn_controller(voter.node, channel, env);
+                }
+            }
             self.format_directories(data, env);
         }
     }
@@ -224,7 +229,7 @@ impl KRaftControl {
         request: &Request,
     ) -> bool {
         let is_from_server = || {
-            let mut brokers = self.image.brokers.values().map(|broker| broker.node);
+            let mut brokers = self.image.brokers.values().map(|broker| broker.endpoints.node);
             let from = context.from;
             self.quorum.voters.iter().any(|voter| voter.node == from) || brokers.any(|node| node == from)
         };
@@ -553,7 +558,7 @@ impl KRaftControl {
             None => BrokerRegistrationRequest {
                 broker,
                 incarnation: self.lifecycle.incarnation,
-                node: data.node,
+                endpoints: data.endpoints,
                 rack: data.config.rack.clone(),
                 features: features::supported_by(self.era.release),
                 log_dirs: Some(self.directories.known()),

@@ -226,7 +226,8 @@ impl KRaftControl {
         }
         if !to_lead.is_empty() || !to_follow.is_empty() {
             data.reload_transactions(&to_lead, env);
-            let registered = |id: BrokerId| self.image.brokers.get(&id).map(|broker| broker.node);
+            let registered =
+                |id: BrokerId| self.image.brokers.get(&id).map(|broker| broker.endpoints.for_brokers());
             data.apply_roles(&to_lead, &to_follow, Leaders::Registered(&registered), &self.configs, env);
             for state in to_lead.iter().chain(&to_follow) {
                 data.replicas.assign_topic_id(
@@ -286,7 +287,7 @@ impl KRaftControl {
         env: &mut Env<'_>,
     ) {
         let unfenced = self.image.brokers.iter().filter(|(_, broker)| !broker.fenced);
-        let live: Vec<_> = unfenced.clone().map(|(id, broker)| (*id, broker.node)).collect();
+        let live: Vec<_> = unfenced.clone().map(|(id, broker)| (*id, broker.endpoints)).collect();
         let controller = match live.len() {
             0 => BrokerId::NONE,
             count => live[(env.entropy.draw(Purpose::LeastLoadedNode) % count as u64) as usize].0,

@@ -9,7 +9,8 @@
 //! 1. The broker opens its log directory and starts a ZooKeeper session.
 //! 2. It creates the persistent paths that do not exist, and reads the configs of all topics.
 //! 3. It creates `/brokers/ids/<id>`, whose zxid is the broker epoch. The znode may still belong to a session from
-//!    before a restart. The broker then closes its resources and exits ([`super::shutdown`]).
+//!    before a restart. The broker then closes its resources and exits ([`super::shutdown`]). From 2.0 on, it also
+//!    exits if another broker has registered one of its endpoints (rule `taken-endpoint`).
 //! 4. The controller component starts after step 3, or starts and becomes idle before it (rule `startup-order`). The
 //!    broker watches for config changes.
 //! 5. Only then does the broker serve requests. Like Kafka's socket server it accepts connections at all times, and
@@ -26,11 +27,12 @@
 use crate::broker::control_plane::zk::ZooKeeperControl;
 use crate::broker::control_plane::zk::topic_configs::{TopicConfigs, TopicRead};
 use crate::broker::data_plane::DataPlane;
-use crate::common::znode::{PERSISTENT_PATHS, ZnodeData, broker_path};
-use crate::ids::BrokerEpoch;
+use crate::common::znode::{BROKER_IDS, PERSISTENT_PATHS, ZnodeData, broker_path};
+use crate::endpoint::{Address, Host};
+use crate::ids::{BrokerEpoch, BrokerId};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
 use crate::node::{Env, ExitReason};
-use crate::note::{BrokerNote, Note};
+use crate::note::{BrokerNote, Decided, Note};
 use crate::rules::broker::startup_order;
 use crate::zookeeper::session::{Outcome, SessionEvent, SessionUser, Ticket};
 use std::sync::Arc;
@@ -56,6 +58,10 @@ enum Phase {
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 enum Registering {
+    /// The broker lists the registered brokers, to compare their endpoints with its own.
+    Listing(Ticket),
+    /// The broker reads their registrations.
+    Comparing(Ticket),
     Creating(Ticket),
     /// The broker's znode already exists, and is being read to find out which session owns it.
     Checking(Ticket),
@@ -91,6 +97,12 @@ impl Lifecycle {
         assert!(is_allowed, "a broker in ZooKeeper mode cannot go from {from:?} to {to:?}");
         self.phase = to;
     }
+}
+
+/// Returns whether two brokers that advertise this host have the same endpoint. Brokers that advertise `localhost` have
+/// a port each, as in a Compose file.
+fn is_of_machine(host: Host) -> bool {
+    matches!(host, Host::Address(Address::Machine(_)))
 }
 
 impl ZooKeeperControl {
@@ -179,6 +191,10 @@ impl ZooKeeperControl {
     fn on_own_outcome(&mut self, ticket: Ticket, outcome: Outcome, data: &mut DataPlane, env: &mut Env<'_>) {
         if self.lifecycle.phase == Phase::Preparing(ticket) {
             self.on_prepared(&outcome, data, env);
+        } else if self.lifecycle.registering == Some(Registering::Listing(ticket)) {
+            self.on_brokers_listed(&outcome, data, env);
+        } else if self.lifecycle.registering == Some(Registering::Comparing(ticket)) {
+            self.on_brokers_read(&outcome, data, env);
         } else if self.lifecycle.registering == Some(Registering::Creating(ticket)) {
             self.on_created(outcome.first(), data, env);
         } else if self.lifecycle.registering == Some(Registering::Checking(ticket)) {
@@ -263,10 +279,55 @@ impl ZooKeeperControl {
     }
 
     fn register(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
-        let (node, rack, timestamp) = (data.node, data.config.rack.clone(), env.wall);
+        // Only an address of a machine can be another broker's too, so a broker without one saves the comparison.
+        let has_address = [data.endpoints.clients, data.endpoints.brokers].into_iter().any(is_of_machine);
+        if has_address && !self.lifecycle.is_running() && data.era.rules.taken_endpoint.is_refused() {
+            let list = Op::GetChildren { path: BROKER_IDS.into(), watch: false };
+            let ticket = self.session.submit(SessionUser::Broker, vec![list], env);
+            self.lifecycle.registering = Some(Registering::Listing(ticket));
+        } else {
+            self.create_registration(data, env);
+        }
+    }
+
+    fn on_brokers_listed(&mut self, outcome: &Outcome, data: &DataPlane, env: &mut Env<'_>) {
+        // Without the list, the session has expired, and the broker registers in its next one.
+        let Some(Ok(OpResult::Children(names))) = outcome.first() else { return };
+        let others = names
+            .iter()
+            .filter_map(|name| name.parse().ok().map(BrokerId))
+            .filter(|id| *id != data.config.id);
+        let reads = others.map(|id| Op::GetData { path: broker_path(id), watch: false }).collect();
+        let ticket = self.session.submit(SessionUser::Broker, reads, env);
+        self.lifecycle.registering = Some(Registering::Comparing(ticket));
+    }
+
+    /// Registers the broker, unless another one has one of its endpoints (`KafkaServer.createBrokerInfo`).
+    fn on_brokers_read(&mut self, outcome: &Outcome, data: &mut DataPlane, env: &mut Env<'_>) {
+        if outcome.contains(&Err(ZkError::SessionExpired)) {
+            return;
+        }
+        let own = data.endpoints;
+        let is_taken = outcome.iter().any(|read| match read {
+            Ok(OpResult::Data(ZnodeData::Broker { endpoints: other, .. }, _)) => {
+                let pairs = [(own.clients, other.clients), (own.brokers, other.brokers)];
+                pairs.into_iter().any(|(own, other)| own == other && is_of_machine(own))
+            }
+            _ => false,
+        });
+        if is_taken {
+            env.note(|| Note::Ruled(Decided::by(data.era.rules.taken_endpoint)));
+            self.abandon_startup(ExitReason::EndpointTaken, data, env);
+        } else {
+            self.create_registration(data, env);
+        }
+    }
+
+    fn create_registration(&mut self, data: &DataPlane, env: &mut Env<'_>) {
+        let (endpoints, rack, timestamp) = (data.endpoints, data.config.rack.clone(), env.wall);
         let create = Op::Create {
             path: broker_path(data.config.id),
-            data: ZnodeData::Broker { node, rack, timestamp },
+            data: ZnodeData::Broker { endpoints, rack, timestamp },
             ephemeral: true,
             sequential: false,
         };

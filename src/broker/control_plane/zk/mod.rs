@@ -99,7 +99,8 @@ impl ZooKeeperControl {
         node: NodeId,
     ) -> ZooKeeperControl {
         ZooKeeperControl {
-            session: Session::new(config.zookeeper_session_timeout, Component::ZooKeeperSession.number()),
+            session: Session::new(config.zookeeper_session_timeout, Component::ZooKeeperSession.number())
+                .with_lookup(era.rules.zookeeper_address),
             controller: Arc::new(KafkaController::new(
                 config,
                 era,

@@ -22,7 +22,8 @@ use crate::broker::control_plane::zk::ZooKeeperControl;
 use crate::broker::control_plane::zk::to_controller::Heard;
 use crate::broker::data_plane::DataPlane;
 use crate::common::znode::{CONTROLLER, ZnodeData, broker_path};
-use crate::ids::{BrokerId, NodeId};
+use crate::endpoint::Endpoint;
+use crate::ids::BrokerId;
 use crate::messages::controlled_shutdown::{ControlledShutdownRequest, ControlledShutdownResponse};
 use crate::messages::zookeeper::{Op, OpResult};
 use crate::node::{Disconnected, Effect, Env, ExitReason};
@@ -36,7 +37,7 @@ pub struct Shutdown {
     /// The remaining number of ControlledShutdown attempts.
     attempts: u32,
     /// The controller's address from the last successful lookup.
-    controller: Option<NodeId>,
+    controller: Option<Endpoint>,
     step: Step,
     /// The exit reason that the broker process reports at the end of the shutdown.
     reason: ExitReason,
@@ -142,7 +143,7 @@ impl ZooKeeperControl {
         shutdown.attempts = attempts;
         if !data.era.rules.shutdown_controller.asks_zookeeper() {
             let known = data.replicas.metadata.controller();
-            shutdown.controller = known.map(|(_, node)| node).or(shutdown.controller);
+            shutdown.controller = known.map(|(_, endpoint)| endpoint).or(shutdown.controller);
             return self.send_controlled_shutdown(data, env);
         }
         let get = Op::GetData { path: CONTROLLER.into(), watch: false };
@@ -172,8 +173,10 @@ impl ZooKeeperControl {
                 let ticket = self.session.submit(SessionUser::Broker, vec![get], env);
                 shutdown.transition(Step::FindingAddress(ticket));
             }
-            (Step::FindingAddress(expected), Some(ZnodeData::Broker { node, .. })) if expected == ticket => {
-                shutdown.controller = Some(*node);
+            (Step::FindingAddress(expected), Some(ZnodeData::Broker { endpoints, .. }))
+                if expected == ticket =>
+            {
+                shutdown.controller = Some(endpoints.for_brokers());
                 self.send_controlled_shutdown(data, env);
             }
             // The lookup in ZooKeeper found no controller. Send the request to the controller from an earlier lookup,

@@ -14,8 +14,10 @@
 
 use crate::broker::control_plane::metadata_cache::MetadataCache;
 use crate::broker::follower::fetcher_manager::Calls;
+use crate::client::ExponentialBackoff;
+use crate::collections::SortedMap;
 use crate::config::BrokerConfig;
-use crate::endpoint::Host;
+use crate::endpoint::Endpoint;
 use crate::era::Era;
 use crate::ids::{CallId, NodeId};
 use crate::messages::allocate_producer_ids::{AllocateProducerIdsRequest, AllocateProducerIdsResponse};
@@ -42,12 +44,14 @@ pub struct ToController {
     config: Arc<BrokerConfig>,
     calls: Calls,
     links: Vec<Link>,
+    /// How many attempts in a row to connect to each broker have failed.
+    setup_failures: SortedMap<NodeId, u32>,
     /// The pending AlterPartition and AllocateProducerIds requests, which are retried until a response arrives.
     retried: [Option<PendingRequest<Request>>; 2],
     shutdown: Option<PendingRequest<ControlledShutdownRequest>>,
     /// The cached address of the controller. The broker sends AlterPartition and AllocateProducerIds requests there
     /// until one of them fails.
-    active: Option<NodeId>,
+    active: Option<Endpoint>,
 }
 
 /// The result of a request to the controller.
@@ -89,9 +93,15 @@ enum RequestState {
     /// The request is backing off until this time.
     Waiting { until: Time },
     /// The request has not been sent yet. It is waiting for a connection to the controller at this address.
-    Connecting(NodeId),
+    Connecting(Endpoint),
     /// The request has been sent to the controller at address `to`, and is waiting for the response.
     Sent { to: NodeId, call: CallId, expires_at: Time },
+}
+
+impl RequestState {
+    fn awaits_connection_to(self, node: NodeId) -> bool {
+        matches!(self, RequestState::Connecting(to) if to.node == node)
+    }
 }
 
 impl ToController {
@@ -102,6 +112,7 @@ impl ToController {
             config: Arc::clone(config),
             calls: Calls::new(era, part),
             links: Vec::new(),
+            setup_failures: SortedMap::new(),
             retried: [None, None],
             shutdown: None,
             active: None,
@@ -118,7 +129,7 @@ impl ToController {
     #[inline]
     pub fn on_metadata(&mut self, metadata: &MetadataCache) {
         if self.active.is_none() {
-            self.active = metadata.controller().map(|(_, node)| node);
+            self.active = metadata.controller().map(|(_, endpoint)| endpoint);
         }
     }
 
@@ -146,10 +157,10 @@ impl ToController {
     }
 
     /// Sends a ControlledShutdown request to the controller at address `to`, without retries.
-    pub fn shut_down(&mut self, request: ControlledShutdownRequest, to: NodeId, env: &mut Env<'_>) {
+    pub fn shut_down(&mut self, request: ControlledShutdownRequest, to: Endpoint, env: &mut Env<'_>) {
         self.shutdown = Some(PendingRequest { request, state: RequestState::Connecting(to) });
         self.connect(to, env);
-        self.send_shutdown(to, env);
+        self.send_shutdown(to.node, env);
     }
 
     /// Handles a network event, such as a completed connect or a disconnect, on the broker's connection to the
@@ -163,7 +174,9 @@ impl ToController {
     ) -> Option<Heard> {
         let index = self.links.iter().position(|link| link.to == to)?;
         match event {
-            ChannelEvent::Connected { peer, .. } => {
+            ChannelEvent::Connected { peer, answered_by, .. } => {
+                env.note_if_misrouted(to, answered_by);
+                self.setup_failures.remove(&to);
                 self.links[index].state = LinkState::Connected(Box::new(peer));
                 self.send_retried(to, env);
                 self.send_shutdown(to, env);
@@ -180,8 +193,10 @@ impl ToController {
                 // The old connection to the controller is now fully closed, so a new one can be opened. Reconnect if a
                 // ControlledShutdown request was waiting for that.
                 let pending = self.shutdown.as_ref().map(|pending| pending.state);
-                if pending == Some(RequestState::Connecting(to)) {
-                    self.connect(to, env);
+                if let Some(RequestState::Connecting(controller)) = pending
+                    && controller.node == to
+                {
+                    self.connect(controller, env);
                 }
                 None
             }
@@ -288,7 +303,7 @@ impl ToController {
                 RequestState::Waiting { until } => until <= env.now,
                 // The request is waiting for a connection. If that connection attempt no longer exists, start a new
                 // one.
-                RequestState::Connecting(to) => !self.links.iter().any(|link| link.to == to),
+                RequestState::Connecting(to) => !self.links.iter().any(|link| link.to == to.node),
                 RequestState::Sent { .. } => false,
             };
             if !due {
@@ -298,7 +313,7 @@ impl ToController {
                 Some(to) => {
                     pending.state = RequestState::Connecting(to);
                     self.connect(to, env);
-                    self.send_retried(to, env);
+                    self.send_retried(to.node, env);
                 }
                 None => pending.state = RequestState::Waiting { until: env.now + NO_CONTROLLER_BACKOFF },
             }
@@ -306,21 +321,28 @@ impl ToController {
     }
 
     fn on_connect_failed(&mut self, to: NodeId, env: &mut Env<'_>) -> Option<Heard> {
+        *self.setup_failures.entry(to).or_insert(0) += 1;
         for pending in self.retried.iter_mut().flatten() {
-            if pending.state == RequestState::Connecting(to) {
+            if pending.state.awaits_connection_to(to) {
                 pending.state = RequestState::Waiting { until: env.now + RECONNECT_BACKOFF };
                 self.active = None;
             }
         }
-        self.shutdown.take_if(|pending| pending.state == RequestState::Connecting(to))?;
+        self.shutdown.take_if(|pending| pending.state.awaits_connection_to(to))?;
         Some(Heard::ShutDown(Err(Disconnected)))
     }
 
-    fn connect(&mut self, to: NodeId, env: &mut Env<'_>) {
+    fn connect(&mut self, Endpoint { node: to, host }: Endpoint, env: &mut Env<'_>) {
         if !self.links.iter().any(|link| link.to == to) {
-            let expires_at = env.now + self.config.controller_socket_timeout;
+            let (limit, failures) = (
+                self.config.controller_socket_timeout,
+                self.setup_failures.get(&to).map_or(0, |count| *count),
+            );
+            let setup = ExponentialBackoff::of_server_connections(&self.config, &self.calls.era.rules);
+            let expires_at =
+                env.now + setup.map_or(limit, |setup| setup.wait(failures, env.entropy).min(limit));
             self.links.push(Link { to, state: LinkState::Connecting { expires_at } });
-            env.connect(to, Channel::ToController, Host::Name(to));
+            env.connect(to, Channel::ToController, host);
         }
     }
 
@@ -339,8 +361,7 @@ impl ToController {
     fn send_retried(&mut self, to: NodeId, env: &mut Env<'_>) {
         for which in 0..self.retried.len() {
             let pending = self.retried[which].as_ref();
-            let Some(pending) = pending.filter(|pending| pending.state == RequestState::Connecting(to))
-            else {
+            let Some(pending) = pending.filter(|pending| pending.state.awaits_connection_to(to)) else {
                 continue;
             };
             let (api, request) = (pending.request.api(), pending.request.clone());
@@ -354,8 +375,7 @@ impl ToController {
     }
 
     fn send_shutdown(&mut self, to: NodeId, env: &mut Env<'_>) {
-        let Some(mut pending) =
-            self.shutdown.take_if(|pending| pending.state == RequestState::Connecting(to))
+        let Some(mut pending) = self.shutdown.take_if(|pending| pending.state.awaits_connection_to(to))
         else {
             return;
         };
@@ -429,7 +449,7 @@ mod tests {
                 broker_epoch: None,
                 partitions: vec![],
                 topic_ids: Vec::new(),
-                live_brokers: vec![(BrokerId(id), NodeId(id as u16))],
+                live_brokers: vec![(BrokerId(id), NodeId(id as u16).into())],
                 racks: Vec::new(),
             });
         }
@@ -458,7 +478,10 @@ mod tests {
 
         fn connected(&mut self, to: u16) -> Option<Heard> {
             let peer = self.era.clone();
-            self.channel(to, ChannelEvent::Connected { peer, transaction_version: 0, answered_by: to })
+            self.channel(
+                to,
+                ChannelEvent::Connected { peer, transaction_version: 0, answered_by: NodeId(to) },
+            )
         }
 
         fn answer(&mut self, call: CallId, error: Option<ErrorCode>) -> Option<Heard> {
@@ -572,13 +595,13 @@ mod tests {
         fixture.controller_is(2);
         fixture.alter();
         let request = ControlledShutdownRequest { broker: BrokerId(1), broker_epoch: Some(BrokerEpoch(5)) };
-        fixture.to_controller.shut_down(request.clone(), NodeId(2), &mut fixture.env.env());
+        fixture.to_controller.shut_down(request.clone(), NodeId(2).into(), &mut fixture.env.env());
         assert_eq!(fixture.effects().0, "connect 2");
         fixture.connected(2);
         assert_eq!(fixture.effects().0, "AlterPartition to 2, ControlledShutdown to 2");
 
         let mut fixture = Fixture::new();
-        fixture.to_controller.shut_down(request, NodeId(2), &mut fixture.env.env());
+        fixture.to_controller.shut_down(request, NodeId(2).into(), &mut fixture.env.env());
         assert_eq!(fixture.channel(2, ChannelEvent::Failed), Some(Heard::ShutDown(Err(Disconnected))));
         assert_eq!(fixture.to_controller.deadline(), None);
     }

@@ -129,7 +129,7 @@ impl Bench {
             broker_epoch: None,
             partitions: vec![state.clone()],
             topic_ids: Vec::new(),
-            live_brokers: known.brokers,
+            live_brokers: self.manager.metadata.live().to_vec(),
             racks: known.racks,
         });
     }

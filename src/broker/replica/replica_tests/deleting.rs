@@ -32,7 +32,7 @@ impl Bench {
             broker_epoch: None,
             partitions: partitions.iter().map(|tp| self.state(*tp, 1, 1, &[1, 2])).collect(),
             topic_ids: Vec::new(),
-            live_brokers: live.iter().map(|id| (BrokerId(*id), NodeId(*id as u16))).collect(),
+            live_brokers: live.iter().map(|id| (BrokerId(*id), NodeId(*id as u16).into())).collect(),
             racks: Vec::new(),
         });
     }

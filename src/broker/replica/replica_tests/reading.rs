@@ -283,7 +283,7 @@ fn a_consumer_in_another_rack_gets_a_preferred_replica_in_its_rack() {
             broker_epoch: None,
             partitions: Vec::new(),
             topic_ids: Vec::new(),
-            live_brokers: racks.iter().map(|(id, _)| (BrokerId(*id), NodeId(*id as u16))).collect(),
+            live_brokers: racks.iter().map(|(id, _)| (BrokerId(*id), NodeId(*id as u16).into())).collect(),
             racks: racks.iter().map(|(id, rack)| (BrokerId(*id), Arc::from(*rack))).collect(),
         });
         broker.lead(t(0), 1, &[1, 2]);

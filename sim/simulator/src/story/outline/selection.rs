@@ -146,6 +146,7 @@ fn of_client(note: &ClientNote) -> Shown {
         | ClientNote::AddsToTransaction { .. }
         | ClientNote::CoordinatorBusy
         | ClientNote::Rebootstraps
+        | ClientNote::AddressReused { .. }
         | ClientNote::TopicForgotten { .. }
         | ClientNote::IdleConnectionClosed { .. }
         | ClientNote::ConnectionLost { .. }

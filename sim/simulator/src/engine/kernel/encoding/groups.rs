@@ -115,7 +115,7 @@ pub(super) fn find_coordinator(hash: &mut RunningHash, find: &FindCoordinatorReq
 
 pub(super) fn find_coordinator_response(hash: &mut RunningHash, response: &FindCoordinatorResponse) {
     api_header(hash, ApiKey::FindCoordinator, 0, 0);
-    result(hash, &response.coordinator, |hash, (broker, node)| hash.put_two(broker.0, i32::from(node.0)));
+    result(hash, &response.coordinator, super::address);
 }
 
 pub(super) fn join_group(hash: &mut RunningHash, join: &JoinGroupRequest) {

@@ -14,6 +14,7 @@ mod zookeeper;
 pub use commands::command;
 
 use crate::engine::kernel::hash::{RunningHash, two};
+use kafka::endpoint::{Address, Endpoint, Endpoints, Host};
 use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, LeaderEpoch, NodeId, Topic, TopicPartition};
 use kafka::log::batch::{RecordBatch, RecordSet};
@@ -162,7 +163,11 @@ pub fn request(hash: &mut RunningHash, request: &Request) {
             hash.put_two(control.controller.0, control.controller_epoch.0);
             option(hash, control.broker_epoch.map(|epoch| epoch.0));
             control.partitions.iter().for_each(|partition| leadership(hash, partition));
-            addresses(hash, &control.live_brokers);
+            hash.put(control.live_brokers.len() as u64);
+            for (broker, registered) in &control.live_brokers {
+                hash.put_two(broker.0, i32::from(registered.node.0));
+                hosts(hash, *registered);
+            }
             hash.put(control.racks.len() as u64);
             for (broker, rack) in &control.racks {
                 hash.put_named(rack.as_bytes(), broker.0);
@@ -569,10 +574,33 @@ fn brokers(hash: &mut RunningHash, brokers: &[BrokerId]) {
     }
 }
 
-fn addresses(hash: &mut RunningHash, addresses: &[(BrokerId, NodeId)]) {
+fn addresses(hash: &mut RunningHash, addresses: &[(BrokerId, Endpoint)]) {
     hash.put(addresses.len() as u64);
-    for (broker, node) in addresses {
-        hash.put_two(broker.0, i32::from(node.0));
+    addresses.iter().for_each(|it| address(hash, it));
+}
+
+fn address(hash: &mut RunningHash, (broker, endpoint): &(BrokerId, Endpoint)) {
+    hash.put_two(broker.0, i32::from(endpoint.node.0));
+    if *endpoint != endpoint.node.into() {
+        host(hash, endpoint.host);
+    }
+}
+
+/// Encodes the hosts of a broker that does not advertise its name on each listener.
+fn hosts(hash: &mut RunningHash, endpoints: Endpoints) {
+    if endpoints != endpoints.node.into() {
+        host(hash, endpoints.clients);
+        host(hash, endpoints.brokers);
+    }
+}
+
+fn host(hash: &mut RunningHash, host: Host) {
+    match host {
+        Host::Name(node) => hash.put_two(1, i32::from(node.0)),
+        Host::AllBrokers => hash.put_two(2, 0),
+        Host::Address(Address::Machine(number)) => hash.put_two(3, number.cast_signed()),
+        Host::Address(Address::Stable(node)) => hash.put_two(4, i32::from(node.0)),
+        Host::Address(Address::Loopback) => hash.put_two(5, 0),
     }
 }
 

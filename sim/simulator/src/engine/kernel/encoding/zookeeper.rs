@@ -155,8 +155,9 @@ fn znode_stat(hash: &mut RunningHash, stat: &Stat) {
 fn znode_data(hash: &mut RunningHash, data: &ZnodeData) {
     match data {
         ZnodeData::Empty => head(hash, 1, 0, 0),
-        ZnodeData::Broker { node, rack, timestamp } => {
-            head(hash, 2, 0, usize::from(node.0));
+        ZnodeData::Broker { endpoints, rack, timestamp } => {
+            head(hash, 2, 0, usize::from(endpoints.node.0));
+            super::hosts(hash, *endpoints);
             option_bytes(hash, rack.as_ref().map(|rack| rack.as_bytes()));
             hash.put(timestamp.0 as u64);
         }
