@@ -376,13 +376,10 @@ mod tests {
                 // Subtract the two duplicates in each client's list of setting names. `retry.backoff.ms` and
                 // `reconnect.backoff.ms` are listed a second time as the fallbacks for `retry.backoff.max.ms` and
                 // `reconnect.backoff.max.ms`.
-                ConfigKind::Producer | ConfigKind::Consumer
-                    if bootstrap::BOOTSTRAP_SETTINGS.contains(&name) =>
-                {
-                    true
+                ConfigKind::Producer => producer::EFFECTIVE.len() + bootstrap::BOOTSTRAP_SETTINGS.len() - 2,
+                ConfigKind::Consumer => {
+                    consumer::effective().count() + bootstrap::BOOTSTRAP_SETTINGS.len() - 2
                 }
-                ConfigKind::Producer => producer::EFFECTIVE.len() - 2,
-                ConfigKind::Consumer => consumer::effective().count() - 2,
             };
             let of_trial = definition::TRIAL_SETTINGS.iter().filter(|(of, _)| *of == kind).count();
             assert_eq!(effective + of_trial, listed, "{kind:?}: every effective name has a definition");

@@ -111,7 +111,8 @@ pub fn quorum_epoch_response(
 pub fn registration(hash: &mut RunningHash, request: &BrokerRegistrationRequest) {
     let directories = request.log_dirs.as_deref().unwrap_or_default();
     api_header(hash, ApiKey::BrokerRegistration, u8::from(request.rack.is_some()), directories.len());
-    hash.put_two(request.broker.0, i32::from(request.node.0));
+    hash.put_two(request.broker.0, i32::from(request.endpoints.node.0));
+    super::hosts(hash, request.endpoints);
     put_u128(hash, request.incarnation.0);
     request.rack.iter().for_each(|rack| hash.put_bytes(rack.as_bytes()));
     for feature in &request.features {
