@@ -24,7 +24,7 @@ fn trial(root: &Path, arguments: &[&str]) -> (i32, String) {
 
 /// Returns what `trial init` prints and the system file that it writes, after checking that it is YAML whose first gap
 /// `trial test` names.
-fn draft_of(files: &[(&str, &str)]) -> String {
+pub fn draft_of(files: &[(&str, &str)]) -> String {
     let folder = tempfile::tempdir().unwrap();
     write(folder.path(), files);
     let (code, printed) = trial(folder.path(), &["init"]);
@@ -36,7 +36,7 @@ fn draft_of(files: &[(&str, &str)]) -> String {
 }
 
 #[track_caller]
-fn assert_has(text: &str, parts: &[&str]) {
+pub fn assert_has(text: &str, parts: &[&str]) {
     for part in parts {
         assert!(text.contains(part), "no `{part}` in:\n{text}");
     }

@@ -4,6 +4,7 @@ use super::members::Member;
 use super::projects::{directories_down_to, entries_of, name_of, text_of};
 use super::roles::{Role, names_brokers};
 use super::words::normalized;
+use crate::commands::new::listeners::DEFAULT_PORT;
 use crate::formats::budget::Budget;
 use crate::formats::host_names::is_in_host_name;
 use crate::formats::properties::Property;
@@ -156,6 +157,41 @@ fn in_settings(member: &mut Member) -> Vec<Address> {
     all
 }
 
+/// Hosts and ports that may be the bootstrap servers of a member.
+pub(super) struct Bootstrap {
+    pub addresses: Vec<(String, u16)>,
+    /// Whether the names of their settings say so.
+    pub is_certain: bool,
+}
+
+/// Returns the addresses in a member's settings for Kafka, those in its other settings, and those in its command and
+/// its source code.
+pub(super) fn bootstrap_of(member: &Member) -> [Bootstrap; 3] {
+    let with_port = |own: Address| Some((own.host.to_ascii_lowercase(), own.port?));
+    let properties = member.properties();
+    let (mut named, mut others) = (Vec::new(), Vec::new());
+    for Property { name, value, .. } in &properties {
+        let upper = name.to_ascii_uppercase();
+        // An env file that the broker shares has the broker's own addresses.
+        if ["LISTENER", "QUORUM", "ADVERTISED", "WAIT"].iter().any(|word| upper.contains(word)) {
+            continue;
+        }
+        // A host alone has its port in a variable such as KAFKA_PORT, or else Kafka's default.
+        let stem = upper.rsplit_once(['_', '.']).map_or("", |(stem, _)| stem);
+        let is_port =
+            |own: &&Property| own.name.to_ascii_uppercase().replace('.', "_") == format!("{stem}_PORT");
+        let port = properties.iter().find(is_port).map_or(Some(DEFAULT_PORT), |own| own.value.parse().ok());
+        let addresses =
+            in_setting(name, value).into_iter().map(|own| Address { port: own.port.or(port), ..own });
+        let list = if names_brokers(name) { &mut named } else { &mut others };
+        list.extend(addresses.filter_map(with_port));
+    }
+    let command = in_setting("", &member.container.values.resolved(&member.command().join(" ")));
+    let in_code = command.into_iter().filter_map(with_port).chain(member.calls.in_sources.iter().cloned());
+    [(named, true), (others, false), (in_code.collect(), false)]
+        .map(|(addresses, is_certain)| Bootstrap { addresses, is_certain })
+}
+
 fn note_call(members: &mut [Member], caller: usize, address: Address, hosts: &SortedMap<String, usize>) {
     let Some((index, port)) = callee(&address, hosts, members) else {
         let calls = &mut members[caller].calls;
@@ -209,6 +245,8 @@ pub(super) fn connect(members: &mut [Member], budget: &Budget) {
                 .entry(normalized(directory))
                 .or_insert_with(|| in_sources(directory, &hosts, budget));
             addresses.extend(found.iter().cloned());
+            member.calls.in_sources =
+                found.iter().filter_map(|own| Some((own.host.clone(), own.port?))).collect();
         }
         for address in addresses {
             note_call(members, caller, address, &hosts);

@@ -68,7 +68,7 @@ fn settings_of(member: &Member) -> &[Property] {
     member.container.broker.as_deref().unwrap_or_default()
 }
 
-fn is_broker(member: &Member) -> bool {
+pub(super) fn is_broker(member: &Member) -> bool {
     let is_only_controller =
         settings_of(member).iter().any(|own| own.name == "process.roles" && !own.value.contains("broker"));
     member.role == Role::Broker && !is_only_controller

@@ -2,6 +2,7 @@
 //!
 //! The texts of variables and commands keep their references, so that no secret reaches a draft.
 
+use super::attachment::Attachment;
 use super::files::Compose;
 use super::keys;
 use crate::commands::new::compose::{
@@ -30,6 +31,7 @@ pub(super) struct Container {
     /// The names by which the other containers reach it, besides `name`.
     pub aliases: Vec<String>,
     pub host_name: Option<String>,
+    pub attachment: Attachment,
     pub image: Option<String>,
     pub build: Option<Build>,
     pub entrypoint: Option<Vec<String>>,
@@ -317,6 +319,7 @@ impl Reader<'_> {
         self.container = Container {
             name: service.name.to_owned(),
             host_name: service.text_at(&["hostname"]),
+            attachment: Attachment::of(service),
             image: service.text_at(&["image"]),
             build: self.build(),
             entrypoint: self.words("entrypoint"),

@@ -51,6 +51,8 @@ pub(super) struct Calls {
     pub uses_kafka: bool,
     /// The hosts and ports under which its settings have Kafka.
     pub of_kafka: SortedSet<(String, u16)>,
+    /// The hosts and ports of members in its source code.
+    pub in_sources: Vec<(String, u16)>,
     /// The names of the members whose addresses it has, or on which it depends.
     pub needs: SortedSet<String>,
     /// The hosts in its configuration that are no part of the system.

@@ -3,12 +3,15 @@
 //! 1. `files` finds and reads the Compose project. `containers` takes what a draft needs of each service, and `keys`
 //!    accounts for the rest. `projects` finds the source code, and `dockerfile` how it starts.
 //! 2. `members` joins those, `roles` says what each member is, and `addresses` whom it calls. `selection` keeps the
-//!    members that the test needs, and gives them their order and their ports.
+//!    members that the test needs, and gives them their order and their ports. `advertised` finds the listeners that a
+//!    member cannot use, by the `routes` between the `attachment`s of the containers.
 //! 3. `cluster` describes Kafka, with its `topics`. A member whose image is `available` runs `in_image`. Any other runs
 //!    `on_host`, as one of the `databases` or by its `launch`, for which `paths` finds its files.
 //! 4. Each member becomes an `entry`, without its `logins` for Kafka, and `text` writes the file.
 
 mod addresses;
+mod advertised;
+mod attachment;
 mod available;
 mod cluster;
 mod containers;
@@ -27,6 +30,7 @@ mod paths;
 mod projects;
 mod request;
 mod roles;
+mod routes;
 mod selection;
 mod start;
 mod text;
@@ -73,6 +77,7 @@ pub fn draft(request: &Request<'_>) -> Result<Draft, Problem> {
         member.spring = jvm::spring_configuration(member, &budget)?;
     }
     addresses::connect(&mut members, &budget);
+    let unusable_listeners = advertised::unusable(&members);
     let left_out = selection::keep_needed(&mut members);
     databases::add_local(&mut members);
     let mut for_images = Vec::new();
@@ -88,7 +93,8 @@ pub fn draft(request: &Request<'_>) -> Result<Draft, Problem> {
             None => entries.extend(on_host::entries(member, request.home, &budget)),
         }
     }
-    let plan = text::Plan { cluster, entries, members: &members, left_out, home: request.home };
+    let plan =
+        text::Plan { cluster, entries, members: &members, left_out, unusable_listeners, home: request.home };
     let text = plan.text();
     let summary = plan.summary();
     for member in members {

@@ -22,6 +22,8 @@ pub(super) struct Plan<'a> {
     pub entries: Vec<Entry>,
     pub members: &'a [Member],
     pub left_out: Vec<String>,
+    /// A sentence for each listener of the project's own Kafka that a member cannot use.
+    pub unusable_listeners: Vec<String>,
     /// The directory of the system file.
     pub home: &'a Path,
 }
@@ -131,7 +133,8 @@ impl Plan<'_> {
         lines.join("\n") + "\n"
     }
 
-    /// Returns what has become of the containers that are not in the file as they were, and which hosts remain.
+    /// Returns what has become of the containers that are not in the file as they were, which hosts remain, and
+    /// which listeners are wrong.
     pub fn summary(&self) -> Vec<String> {
         let names = |has: &dyn Fn(&Member) -> bool| {
             joined(SortedSet::from_iter(self.members.iter().filter(|own| has(own)).map(|own| &own.name)))
@@ -155,6 +158,7 @@ impl Plan<'_> {
             .into_iter()
             .filter(|(_, names)| !names.is_empty())
             .map(|(what, names)| format!("{what}: {names}."))
+            .chain(self.unusable_listeners.iter().cloned())
             .collect()
     }
 }

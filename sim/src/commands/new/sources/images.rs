@@ -66,6 +66,14 @@ const ONE_IN_THE_SAMPLE: [&str; 5] = [
     "transaction.state.log.min.isr",
 ];
 
+/// The values of `listeners` and `advertised.listeners` in the images that run as a single node by default.
+const LISTENERS_OF_APACHE: (&str, &str) =
+    ("PLAINTEXT://:9092,CONTROLLER://:9093", "PLAINTEXT://localhost:9092");
+const LISTENERS_OF_CONFLUENT_LOCAL: (&str, &str) = (
+    "PLAINTEXT://localhost:29092,CONTROLLER://localhost:29093,PLAINTEXT_HOST://0.0.0.0:9092",
+    "PLAINTEXT://localhost:29092,PLAINTEXT_HOST://localhost:9092",
+);
+
 /// The first version of each series of Confluent Platform, and the Kafka release in it. From there on, the minor
 /// versions of both rise together.
 const CONFLUENT: [((u32, u32), (u32, u32)); 5] =
@@ -213,7 +221,17 @@ pub(super) fn add_single_node(all: &mut Vec<Property>, image: Image<'_>, place: 
     // `apache/kafka` uses its own `server.properties` only if no variable is a setting.
     let is_configured = all.iter().any(|it| Definition::find(ConfigKind::Broker, &it.name).is_some());
     if image.name == "confluent-local" || (image.owner.ends_with("apache") && !is_configured) {
-        let single = [("process.roles", "broker,controller"), ("node.id", "1")];
+        let (bound, advertised) = match image.name {
+            "confluent-local" => LISTENERS_OF_CONFLUENT_LOCAL,
+            _ => LISTENERS_OF_APACHE,
+        };
+        let single = [
+            ("process.roles", "broker,controller"),
+            ("node.id", "1"),
+            ("listeners", bound),
+            ("advertised.listeners", advertised),
+            ("controller.listener.names", "CONTROLLER"),
+        ];
         all.splice(..0, single.map(|(name, value)| Property::new(name, value, place)));
         if image.name == "confluent-local" {
             all.insert(0, Property::new("group.initial.rebalance.delay.ms", "0", place));
