@@ -2,6 +2,7 @@
 
 use super::import::{Importer, Settings, is_placeholder};
 use super::librdkafka::{self, Translation};
+use super::network::BOOTSTRAP;
 use super::notes::Notes;
 use super::options::{ClientLibrary, Options};
 use super::sources;
@@ -16,6 +17,9 @@ use std::path::Path;
 
 pub(super) const INSTANCE_ID: &str = "group.instance.id";
 
+/// The other name that librdkafka has for `bootstrap.servers`.
+const BROKER_LIST: &str = "metadata.broker.list";
+
 /// The last release whose clients work with brokers before 2.1 (KIP-896).
 const FOR_ALL_BROKERS: &str = "3.9";
 
@@ -24,6 +28,8 @@ pub(super) struct Client {
     pub settings: Settings,
     /// Its release, if the clients of the cluster's release lack some of the settings.
     pub era: Option<Era>,
+    /// Its `bootstrap.servers`, with the hosts of the user's cluster.
+    pub bootstrap: Option<Property>,
 }
 
 pub(super) fn read(
@@ -50,10 +56,14 @@ pub(super) fn read(
         (Some(library), _) | (None, Some(library)) => library,
         (None, None) => recognize(&properties, kind, &start, &mut importer.notes)?,
     };
-    match library {
-        ClientLibrary::Java => Ok(Client { settings: importer.simulated(&properties, kind), era: None }),
-        ClientLibrary::Librdkafka => translate(&properties, kind, &start, importer),
-    }
+    let is_bootstrap =
+        |name: &str| name == BOOTSTRAP || library == ClientLibrary::Librdkafka && name == BROKER_LIST;
+    let bootstrap = Vec::from_iter(properties.extract_if(.., |it| is_bootstrap(&it.name))).pop();
+    let (settings, era) = match library {
+        ClientLibrary::Java => (importer.simulated(&properties, kind), None),
+        ClientLibrary::Librdkafka => translate(&properties, kind, &start, importer)?,
+    };
+    Ok(Client { settings, era, bootstrap })
 }
 
 /// Decides the library by the settings that only one of them has.
@@ -86,12 +96,13 @@ fn recognize(
     Err(other.place.problem(what).help(format!("give {option} java, or {option} librdkafka")))
 }
 
+/// Returns the settings of Java's client for those of librdkafka, and the client's release if it needs its own.
 fn translate(
     properties: &[Property],
     kind: ConfigKind,
     start: &Place,
     importer: &mut Importer,
-) -> Result<Client, Problem> {
+) -> Result<(Settings, Option<Era>), Problem> {
     let mut translation = Translation::of(properties, kind, &mut importer.notes);
     let oldest =
         importer.eras.iter().min_by_key(|era| era.release).expect("a scenario has a release").clone();
@@ -126,5 +137,5 @@ fn translate(
         start.file,
         kind.name()
     ));
-    Ok(Client { settings, era })
+    Ok((settings, era))
 }

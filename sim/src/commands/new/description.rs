@@ -4,12 +4,13 @@ use super::brokers::{Brokers, USUAL};
 use super::clients::{self, Client, INSTANCE_ID};
 use super::cluster_size::{self, ClusterSize};
 use super::import::Importer;
+use super::network::{Addresses, BOOTSTRAP};
 use super::options::{ControlPlane, Options, Template};
 use super::servers::Servers;
 use super::sources::found::Input;
 use super::{controllers, release, topics};
 use crate::formats::budget::Budget;
-use crate::formats::properties::Place;
+use crate::formats::properties::{Place, Property};
 use kafka::config::{ConfigKind, default_of};
 use kafka::era::Era;
 use kafka::group::OFFSETS_TOPIC;
@@ -41,6 +42,8 @@ pub struct Description {
     pub traffic: (u64, u64),
     /// The topics that get the traffic.
     pub busy_topics: Vec<String>,
+    /// Whether the user's files say that the nodes are pods.
+    pub runs_on_kubernetes: bool,
     /// The `cluster` section of the file.
     pub cluster: Value,
     pub notes: Vec<String>,
@@ -113,26 +116,42 @@ impl Description {
             consumers: options.consumers.unwrap_or(if incident == Template::PowerFailure { 0 } else { 2 }),
             traffic: (options.rate.unwrap_or(50), options.record_size.unwrap_or(100)),
             busy_topics,
+            runs_on_kubernetes: input.kubernetes.is_some(),
             cluster,
             notes: Vec::new(),
             risks: importer.notes.risks(),
             origins: BTreeMap::new(),
         };
-        description.add_clients(options, incident, &budget, importer)?;
+        let bootstrap = description.add_clients(options, incident, &budget, importer)?;
+        let addresses = Addresses::of(&brokers, input.kubernetes.as_ref(), &mut importer.notes);
+        let lists = Vec::from_iter(bootstrap.iter().map(|(_, setting)| setting));
+        addresses.describe(&mut description.cluster, &lists, &mut importer.notes);
+        for (kind, setting) in &bootstrap {
+            let client = match kind {
+                ConfigKind::Producer => &mut description.cluster["clients"]["producer-1"],
+                _ => &mut description.cluster["consumers"],
+            };
+            if let Some(servers) = addresses.bootstrap_servers(setting, incident, &mut importer.notes) {
+                client[BOOTSTRAP] = json!(servers);
+            }
+        }
         Ok(description)
     }
 
+    /// Returns the `bootstrap.servers` of each kind of client whose file has it.
     fn add_clients(
         &mut self,
         options: &Options,
         incident: Template,
         budget: &Budget,
         importer: &mut Importer,
-    ) -> Result<(), Problem> {
+    ) -> Result<Vec<(ConfigKind, Property)>, Problem> {
+        let mut bootstrap = Vec::new();
         let has_files = !options.server_properties.is_empty() || options.topics.is_some();
         let producer = match &options.producer_properties {
             Some(path) => {
                 let client = clients::read((path, ConfigKind::Producer), options, budget, importer)?;
+                bootstrap.extend(client.bootstrap.clone().map(|setting| (ConfigKind::Producer, setting)));
                 self.settings_of(client, ["producer-1".to_owned()])
             }
             None => {
@@ -151,13 +170,14 @@ impl Description {
                 true => {
                     Err(Problem::new("the cluster has no consumers").help("set --consumers to 1 or more"))
                 }
-                false => Ok(()),
+                false => Ok(bootstrap),
             };
         }
         let names = Vec::from_iter((1..=self.consumers).map(|number| format!("consumer-{number}")));
         let mut all = match &options.consumer_properties {
             Some(path) => {
                 let client = clients::read((path, ConfigKind::Consumer), options, budget, importer)?;
+                bootstrap.extend(client.bootstrap.clone().map(|setting| (ConfigKind::Consumer, setting)));
                 self.settings_of(client, names.clone())
             }
             None => {
@@ -191,7 +211,7 @@ impl Description {
             self.cluster["clients"][&name] = if is_static { json!({ INSTANCE_ID: name }) } else { json!({}) };
         }
         self.cluster["consumers"] = all;
-        Ok(())
+        Ok(bootstrap)
     }
 
     /// Gives the clients with these names the release of `client`, and returns its settings.

@@ -3,6 +3,7 @@
 //! A setting that Trial models is copied, and a harmless one is listed by name, without its value. So is one that Kafka
 //! itself ignores. Any other is an error, because the scenario would describe another cluster than the user's.
 
+use super::listeners;
 use super::notes::Notes;
 use crate::formats::properties::{Place, Property};
 use kafka::config::{self, ConfigError, ConfigKind, ConfigProblem, Definition, LogDirsConfig, SettingClass};
@@ -164,7 +165,7 @@ impl Importer {
                 return Err(place.problem(what).help("give --control-plane zookeeper, kraft or combined"));
             }
             format!("ignored by Kafka with {own}")
-        } else if is_of_broker && LAYOUT.contains(&name.as_str()) {
+        } else if is_of_broker && LAYOUT.iter().chain(&listeners::SETTINGS).any(|own| *own == name.as_str()) {
             return Ok(false);
         } else if let Some(era) = self.eras.iter().find(|era| config::is_missing_from(kind, era, name)) {
             self.check_missing(property, kind, era)?;

@@ -110,4 +110,17 @@ pub enum Template {
     ConsumerKilled,
     /// All brokers of one rack lose power.
     RackFailure,
+    /// A rolling restart of pods, which return with new addresses and become ready late.
+    KubernetesRoll,
+    /// All brokers return at once with new addresses, and only the bootstrap name stays right.
+    ClusterReplaced,
+    /// A rolling restart makes the brokers advertise localhost to their clients.
+    WrongListener,
+}
+
+impl Template {
+    /// Returns whether each broker gets a new address.
+    pub fn changes_addresses(self) -> bool {
+        matches!(self, Template::KubernetesRoll | Template::ClusterReplaced)
+    }
 }

@@ -4,6 +4,7 @@
 //! expected ones.
 
 use super::description::Description;
+use super::network::{ALL_BROKERS, BOOTSTRAP, DNS_DELAY};
 use super::options::{ControlPlane, Template};
 use crate::input::parse::parse;
 use kafka::era::Era;
@@ -126,6 +127,7 @@ fn with_traffic(incident: Template, description: &Description) -> Result<Value, 
     if incident == Template::ControllerKilled && description.control_plane.is_none() {
         cluster["controllers"] = json!("combined");
     }
+    prepare_network(&mut cluster, incident);
     let (title, incident) = steps_of(incident, description)?;
     let keys = description.is_given.then(|| random_keys("producer-1"));
     let start = [json!({ "workload": workload(description) }), json!({ "run_for": "10s" })];
@@ -133,6 +135,22 @@ fn with_traffic(incident: Template, description: &Description) -> Result<Value, 
     let Value::Array(incident) = incident else { unreachable!("the steps of a template are a JSON array") };
     let steps: Vec<Value> = keys.into_iter().chain(start).chain(incident).chain(end).collect();
     Ok(json!({ "title": title, "cluster": cluster, "steps": steps }))
+}
+
+/// Gives a cluster the network that an incident is about.
+fn prepare_network(cluster: &mut Value, incident: Template) {
+    match incident {
+        Template::KubernetesRoll => cluster["network"]["dns"]["delay"] = json!(DNS_DELAY),
+        Template::ClusterReplaced => {
+            cluster["advertise"]["clients"] = json!("address");
+            for client in ["/clients/producer-1", "/consumers"] {
+                if let Some(settings) = cluster.pointer_mut(client).and_then(Value::as_object_mut) {
+                    settings.entry(BOOTSTRAP).or_insert(json!(ALL_BROKERS));
+                }
+            }
+        }
+        _ => {}
+    }
 }
 
 /// Returns the step that gives a producer's records random keys. Without keys, the producer stays on one partition for
@@ -173,10 +191,37 @@ fn steps_of(incident: Template, description: &Description) -> Result<(&'static s
                 }
             },
         ),
-        Template::RollingRestart => (
+        Template::RollingRestart if !description.runs_on_kubernetes => (
             "A rolling restart while records are produced",
             json!([{ "rolling_restart": { "of": "brokers" } }]),
         ),
+        Template::RollingRestart | Template::KubernetesRoll => (
+            "A rolling restart of pods, which return with new addresses and become ready late",
+            json!([
+                { "rolling_restart": { "of": "brokers", "address": "new", "ready_after": "15s" } },
+                { "run_for": "150s" }
+            ]),
+        ),
+        Template::ClusterReplaced => {
+            let restarts = all.iter().map(|node| json!({ "restart": { "node": node, "address": "new" } }));
+            let down = [json!({ "kill": all }), json!({ "run_for": "30s" })];
+            // From Kafka 4.0 on, a client bootstraps again after five minutes without metadata.
+            let steps = down.into_iter().chain(restarts).chain([json!({ "run_for": "6m" })]);
+            ("All brokers are replaced, and advertise new addresses", steps.collect())
+        }
+        Template::WrongListener if description.cluster["advertise"]["clients"] == "localhost" => {
+            ("The brokers advertise localhost to their clients", json!([{ "run_for": "150s" }]))
+        }
+        Template::WrongListener => {
+            let changes = all.iter().map(
+                |node| json!({ "advertise": { "node": node, "listener": "clients", "as": "localhost" } }),
+            );
+            let roll = [json!({ "rolling_restart": { "of": "brokers" } }), json!({ "run_for": "150s" })];
+            (
+                "A rolling restart makes the brokers advertise localhost to their clients",
+                changes.chain(roll).collect(),
+            )
+        }
         Template::PowerFailure => ("All brokers lose power at once", outage("power_off", json!(all), "30s")),
         Template::RackFailure => {
             let rack = description.racks.iter().flatten().next().ok_or_else(|| {
@@ -194,10 +239,11 @@ fn steps_of(incident: Template, description: &Description) -> Result<(&'static s
         }
         Template::NetworkCut => {
             let rest: Vec<&str> = others.iter().map(String::as_str).chain(["zookeeper"]).collect();
+            // TCP is not told of the heal, so a connection can wait longer than the cut has lasted.
             let link = json!({ "from": first, "to": rest });
             (
                 "A broker is disconnected from the other brokers, but not from its clients",
-                json!([{ "cut": link }, { "run_for": "40s" }, { "heal": link }, { "run_for": "20s" }]),
+                json!([{ "cut": link }, { "run_for": "40s" }, { "heal": link }, { "run_for": "1m" }]),
             )
         }
         Template::BrokerFrozen => (

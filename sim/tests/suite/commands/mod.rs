@@ -4,11 +4,14 @@ pub mod explore;
 pub mod guided;
 #[cfg(unix)]
 pub mod init;
+#[cfg(unix)]
+pub mod init_listeners;
 pub mod log_commands;
 pub mod museum;
 pub mod new_clients;
 pub mod new_files;
 pub mod new_formats;
+pub mod new_network;
 pub mod noise;
 pub mod parts;
 pub mod perf;

@@ -359,6 +359,9 @@ fn a_setting_that_kafka_ignores_or_that_is_harmless_is_left_out() {
     let server = "process.roles=broker\nzookeeper.session.timeout.ms=6000\nremote.log.storage.system.enable=false\n\
         log.dirs=${DATA}\nlisteners=${LISTENERS}\nport=9092\nbroker.rack=${RACK}\nnum.partitions=2";
     let (folder, ran) = new(&[("s1", server)], "--racks 3");
-    ran.says(0, &["outcome: listeners, remote.log.storage.system.enable", "ignored by Kafka with KRaft"]);
+    ran.says(
+        0,
+        &["outcome: remote.log.storage.system.enable", "not known: listeners", "ignored by Kafka with KRaft"],
+    );
     assert_eq!(cluster(&folder)["settings"], json!({ "num.partitions": 2 }));
 }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use simulator::language::builtin;
 use trial::internal::Variants;
 
-const INCIDENTS: [&str; 9] = [
+const INCIDENTS: [&str; 12] = [
     "broker-killed",
     "controller-killed",
     "rolling-restart",
@@ -17,6 +17,9 @@ const INCIDENTS: [&str; 9] = [
     "slow-consumer",
     "consumer-killed",
     "rack-failure",
+    "kubernetes-roll",
+    "cluster-replaced",
+    "wrong-listener",
 ];
 
 /// The producer gives up while the killed leader still has its session. The kill of broker-2 does not matter.

@@ -276,7 +276,8 @@ pub(super) fn nodes(document: Yaml, budget: &Budget, notes: &mut Notes) -> Resul
         }
         let release =
             image.and_then(Image::release).zip(named.as_ref()).map(|(it, image)| (it, image.place.clone()));
-        let node = Node { place: own.place.clone(), origin, properties: settings, release };
+        let is_isolated = origin == Origin::Service && own.get("network_mode").is_none();
+        let node = Node { place: own.place.clone(), origin, properties: settings, release, is_isolated };
         candidates.push((evidence, name, service, node, own_notes, unread));
     }
     let surest = candidates.iter().map(|(evidence, ..)| *evidence).fold(Evidence::Setting, Ord::max);

@@ -18,6 +18,22 @@ pub struct Input {
     pub metadata_version: Option<(String, Place)>,
     /// The line that says that the brokers take their racks from their Kubernetes nodes.
     pub racks_from_kubernetes: Option<Place>,
+    pub kubernetes: Option<Kubernetes>,
+}
+
+/// A cluster whose nodes are pods.
+pub struct Kubernetes {
+    /// The line at which its description starts.
+    pub place: Place,
+    pub listeners: Vec<PodListener>,
+}
+
+/// A listener for the clients of such a cluster.
+pub struct PodListener {
+    pub place: Place,
+    pub port: Option<u16>,
+    /// Whether each broker advertises a Service of its own, and not the name of its pod.
+    pub has_services: bool,
 }
 
 /// A broker or a controller in the user's files.
@@ -30,6 +46,8 @@ pub struct Node {
     pub properties: Vec<Property>,
     /// The Kafka release that it runs.
     pub release: Option<(String, Place)>,
+    /// Whether it is known to share its localhost with no other node.
+    pub is_isolated: bool,
 }
 
 /// The kind of description that a node is from.

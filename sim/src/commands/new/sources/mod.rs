@@ -107,7 +107,7 @@ pub(super) fn read_node(source: &Source, notes: &mut Notes) -> Result<Node, Prob
     check_understood(&source.name, &properties, ConfigKind::Broker)
         .map_err(|problem| problem.help(FORMATS))?;
     let place = Place { file: Arc::from(source.name.as_str()), line: 1 };
-    let node = Node { place, origin: Origin::File, properties, release: None };
+    let node = Node { place, origin: Origin::File, properties, release: None, is_isolated: false };
     // Variables configure a container, whose `/tmp` nothing cleans, and which may have a volume there.
     if let Some(setting) = node.log_directory_below("/tmp").filter(|it| it.variable.is_none()) {
         notes.risk(

@@ -16,11 +16,12 @@ const MILLISECONDS: Units =
 const BYTES: Units = &[("", 1), ("b", 1), ("kb", 1 << 10), ("mb", 1 << 20), ("gb", 1 << 30)];
 
 /// The keys of Spring's own below `producer` and `consumer`, each with Kafka's setting.
-const KEYS: [(&str, &str, Units); 16] = [
+const KEYS: [(&str, &str, Units); 17] = [
     ("acks", "acks", TEXT),
     ("auto-commit-interval", "auto.commit.interval.ms", MILLISECONDS),
     ("auto-offset-reset", "auto.offset.reset", TEXT),
     ("batch-size", "batch.size", BYTES),
+    ("bootstrap-servers", "bootstrap.servers", TEXT),
     ("buffer-memory", "buffer.memory", BYTES),
     ("compression-type", "compression.type", TEXT),
     ("enable-auto-commit", "enable.auto.commit", TEXT),
@@ -115,6 +116,8 @@ pub(super) fn settings(
         let own_key = property.name.strip_prefix(&prefix);
         if let Some(name) = property.name.strip_prefix("spring.kafka.properties.") {
             ranked.push((0, renamed(name, property.value.clone())));
+        } else if relaxed(&property.name) == relaxed("spring.kafka.bootstrap-servers") {
+            ranked.push((0, renamed("bootstrap.servers", property.value.clone())));
         } else if let Some(name) = own_key.and_then(|key| key.strip_prefix("properties.")) {
             ranked.push((2, renamed(name, property.value.clone())));
         } else if let Some((_, name, units)) =

@@ -3,7 +3,7 @@
 //! Strimzi gives `spec.kafka.config` to all nodes, brokers and controllers alike, except for the options that it
 //! manages itself (`KafkaClusterSpec.FORBIDDEN_PREFIXES`).
 
-use super::found::{Input, Node, Origin, Placement, Topic, check_count};
+use super::found::{Input, Kubernetes, Node, Origin, Placement, PodListener, Topic, check_count};
 use crate::commands::new::notes::Notes;
 use crate::formats::properties::Property;
 use crate::formats::yaml::tree::Yaml;
@@ -148,7 +148,11 @@ fn add_cluster(
         .at(&["spec", "kafka"])
         .ok_or_else(|| kafka.place.problem("this resource has no `spec.kafka`"))?;
     note_unread(kafka.get("spec"), &["kafka"], notes);
-    note_unread(Some(spec), &["version", "metadataVersion", "replicas", "config", "storage", "rack"], notes);
+    note_unread(
+        Some(spec),
+        &["version", "metadataVersion", "replicas", "config", "storage", "rack", "listeners"],
+        notes,
+    );
     let zookeeper = kafka.at(&["spec", "zookeeper"]).filter(|_| !is_enabled(kafka, "strimzi.io/kraft"));
     if let Some(zookeeper) = zookeeper {
         note_zookeeper(zookeeper, notes);
@@ -159,6 +163,7 @@ fn add_cluster(
     common.extend(zookeeper.map(|it| Property::new("zookeeper.connect", name(kafka), &it.place)));
     input.metadata_version = spec.get("metadataVersion").map(|it| (it.as_setting(), it.place.clone()));
     input.racks_from_kubernetes = spec.get("rack").map(|rack| rack.place.clone());
+    input.kubernetes = Some(Kubernetes { place: kafka.place.clone(), listeners: listeners(spec) });
     if zookeeper.is_some() && !is_enabled(kafka, "strimzi.io/node-pools") {
         for pool in pools.drain(..) {
             notes.at(&pool.place, "Strimzi ignores this node pool without `strimzi.io/node-pools: enabled`");
@@ -167,7 +172,13 @@ fn add_cluster(
     let node = |of: &Yaml, id: Option<u64>, own: &[Property]| {
         let id = id.map(|id| Property::new("node.id", &id.to_string(), &of.place));
         let properties = common.iter().chain(own).cloned().chain(id).collect();
-        Node { place: of.place.clone(), origin: Origin::Pod, properties, release: release.clone() }
+        Node {
+            place: of.place.clone(),
+            origin: Origin::Pod,
+            properties,
+            release: release.clone(),
+            is_isolated: true,
+        }
     };
     if pools.is_empty() {
         let replicas = spec.get("replicas").filter(|_| zookeeper.is_some()).ok_or_else(|| {
@@ -212,6 +223,20 @@ fn add_cluster(
         input.nodes.extend(ids.take(count).map(|id| node(pool, id, &own)));
     }
     Ok(())
+}
+
+/// Returns the listeners for clients. Before Strimzi 0.20, they were a map with three fixed keys.
+fn listeners(spec: &Yaml) -> Vec<PodListener> {
+    let Some(all) = spec.get("listeners") else { return Vec::new() };
+    let listener = |own: &Yaml, port: Option<u16>| PodListener {
+        place: own.place.clone(),
+        port,
+        has_services: own.text_at(&["type"]).is_some_and(|kind| kind != "internal"),
+    };
+    let of_list =
+        all.items().iter().filter_map(|own| Some(listener(own, own.text_at(&["port"])?.parse().ok())));
+    let keys = [("plain", 9092), ("tls", 9093), ("external", 9094)].into_iter();
+    of_list.chain(keys.filter_map(|(key, port)| Some(listener(all.get(key)?, Some(port))))).collect()
 }
 
 /// Returns the options of `spec.kafka.config` that reach Kafka.
