@@ -10,11 +10,13 @@ use crate::commands::report::findings::{AFTER_UPGRADE, Findings};
 use crate::commands::report::incidents::StandardIncident;
 use crate::commands::report::input::{Input, ReportRequest, read};
 use crate::commands::report::replay::run_to_replay;
+use crate::commands::report::rolls::Roll;
 use crate::commands::report::runs::RunOptions;
 use crate::commands::report::{json, markdown, overrides, subject};
 use crate::commands::search::found::write_whole;
 use crate::output::run_report::story;
 use clap::{Args, ValueEnum};
+use simulator::language::grammar::words::Span;
 use simulator::language::grammar::write;
 use simulator::language::syntax::problem::Problem;
 use simulator::runner::{Budget, first_era, run_within};
@@ -47,6 +49,14 @@ pub struct ReportArguments {
     /// Also upgrade the brokers and controllers to this release, and run the incidents again.
     #[arg(long, value_name = "RELEASE")]
     upgrade_to: Option<String>,
+    /// Give each node a new address in a rolling restart, as Kubernetes does [default: if the file has `network.dns`,
+    /// `network.vacant`, a `stable` listener, or a restart with a new address].
+    #[arg(long)]
+    new_addresses: bool,
+    /// The time after a broker's start in a rolling restart for which clients cannot reach it [default: as in the
+    /// file's restarts, or 15s with new addresses].
+    #[arg(long, value_name = "TIME", value_parser = Span::parse)]
+    ready_after: Option<Span>,
     /// The Kafka settings to override.
     #[command(flatten)]
     settings: Settings,
@@ -107,6 +117,7 @@ pub fn report(arguments: &ReportArguments, out: &mut Out) -> Result<CommandOutco
         era: arguments.era.as_deref(),
         upgrade_to: arguments.upgrade_to.as_deref(),
         set: &arguments.settings.set,
+        roll: Roll { has_new_addresses: arguments.new_addresses, ready_after: arguments.ready_after },
         seeds: arguments.seeds.clone(),
     };
     let input = read(&request, &|ready| out.notes(ready))?;

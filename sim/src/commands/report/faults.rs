@@ -60,14 +60,13 @@ impl StandardIncident {
         let node = nodes.first();
         let (uses_kraft, is_separate) = (subject.uses_kraft(), !subject.separate_controllers().is_empty());
         let servers = if is_separate { &["controllers", "brokers"][..] } else { &["brokers"] };
-        let roll = |release: Option<String>| -> Vec<Value> {
-            servers.iter().map(|of| json!({ "rolling_restart": { "of": of, "release": release } })).collect()
-        };
+        let roll = |release: Option<String>| subject.roll.steps(servers, release.as_deref());
         let outage =
             |fault: Value, end: Value| json!([fault, { "run_for": "45s" }, end, { "run_for": "25s" }]);
         let in_turn = format!(
-            "The {} are stopped cleanly, one at a time. Each is down for 5 s",
-            servers.join(" and then the ")
+            "The {} are stopped cleanly, one at a time. Each is down for 5 s, {}",
+            servers.join(" and then the "),
+            subject.roll.in_words()
         );
         Ok(match self {
             StandardIncident::Nothing => ("Nothing fails for 20 s".to_owned(), json!([{ "run_for": "20s" }])),

@@ -50,9 +50,13 @@ impl<'a> Findings<'a> {
         let is_upgraded = subject.era != self.subject.era;
         let mut words =
             vec![request.program.to_owned(), "report".to_owned(), request.file.display().to_string()];
+        words.extend(request.roll.has_new_addresses.then(|| "--new-addresses".to_owned()));
         let mut option = |name: &str, value: String| words.extend([name.to_owned(), value]);
         if let Some(era) = request.era {
             option("--era", era.to_owned());
+        }
+        if let Some(span) = request.roll.ready_after {
+            option("--ready-after", span.to_string());
         }
         if let Some(release) = request.upgrade_to
             && (is_upgraded || is_roll)

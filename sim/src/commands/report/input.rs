@@ -1,5 +1,6 @@
 //! Reads the clusters that a report is about from the user's file.
 
+use super::rolls::Roll;
 use super::subject::Subject;
 use crate::input::parse;
 use simulator::language::check::given::Given;
@@ -22,6 +23,8 @@ pub struct ReportRequest<'a> {
     pub upgrade_to: Option<&'a str>,
     /// The settings that override those of the file.
     pub set: &'a [Given],
+    /// What the options say about a rolling restart.
+    pub roll: Roll,
     pub seeds: Range<u64>,
 }
 
@@ -63,7 +66,7 @@ pub fn read(request: &ReportRequest<'_>, show_notes: &dyn Fn(&ValidScenario)) ->
     }
     show_notes(&ready);
     let file = validate(parsed, Some(&era), &[])?;
-    let subject = Subject::of(&file, target.as_ref(), request.set)?;
+    let subject = Subject::of(&file, target.as_ref(), request.set, request.roll)?;
     let upgraded = target.map(|target| subject.upgraded(&target)).transpose()?;
     let own_notes = ready
         .scenario()

@@ -257,8 +257,9 @@ pub(super) fn limits(findings: &Findings<'_>) -> Vec<String> {
          show rare failures; trial explore searches for those.",
         "Waits come from Kafka's timeouts and protocol. Machines have unlimited capacity and the logs are short, so \
          catching up, log recovery and a cold JVM take longer in a real cluster.",
-        "The waits after a crash and in a rolling restart were compared with real brokers. A real rolling restart \
-         delayed records by up to 1 s, which can be more than the figure here. The other waits were not compared.",
+        "The waits after a crash and in a rolling restart without new addresses were compared with real brokers. \
+         A real rolling restart delayed records by up to 1 s, which can be more than the figure here. The other waits \
+         were not compared.",
         "A crash of a consumer skips or repeats only the records that it has in hand at that moment.",
         "Clients behave as Kafka's Java clients.",
         "A wait that had not ended with its run is marked with \"at least\". A send that is unanswered then would \
@@ -266,5 +267,6 @@ pub(super) fn limits(findings: &Findings<'_>) -> Vec<String> {
         "Each group's first rebalance, before the traffic starts, counts as one rebalance.",
         "Before an incident, each producer also writes one record to every partition of its topics.",
     ];
-    findings.subject.notes.iter().cloned().chain(general.map(str::to_owned)).collect()
+    let fixed = findings.subject.roll.limit().into_iter().chain(general);
+    findings.subject.notes.iter().cloned().chain(fixed.map(str::to_owned)).collect()
 }

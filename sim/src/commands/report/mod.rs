@@ -1,6 +1,7 @@
 //! The work of `trial report`: runs standard incidents against the user's cluster, and measures what they cost.
 //!
 //! 1. `subject` takes the cluster and its applications from the user's file, and `faults` adds an incident.
+//!    `rolls` says how its nodes return from a rolling restart.
 //! 2. `runs` runs each incident with several seeds, and at each role that `aims` finds. `costs` measures a run.
 //! 3. `remedies` tries single settings on the worst incidents, and runs all incidents again with the best one.
 //! 4. `upgrade` runs the incidents in another release, and selects the known changes that apply to the file.
@@ -22,6 +23,7 @@ pub mod overrides;
 pub mod remedies;
 pub mod replay;
 mod risks;
+pub mod rolls;
 pub mod runs;
 pub mod subject;
 pub mod upgrade;

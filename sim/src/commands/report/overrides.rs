@@ -22,7 +22,7 @@ pub fn without_effect(
     let check = |index: usize| {
         let mut others = subject.set.clone();
         let (name, value) = others.remove(index);
-        let mut without = Subject::of(file, subject.target.as_ref(), &others).ok()?;
+        let mut without = Subject::of(file, subject.target.as_ref(), &others, subject.roll).ok()?;
         if subject.era != without.era {
             without = without.upgraded(&subject.era).ok()?;
         }

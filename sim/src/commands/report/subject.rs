@@ -3,6 +3,7 @@
 //! Every scenario has the same frame: the applications start, the traffic starts ten seconds later, the incident
 //! begins after another five, and the traffic stops when the cluster has had time to recover.
 
+use super::rolls::Roll;
 use kafka::config::{self, ConfigKind};
 use kafka::era::{Era, Release};
 use kafka::ids::TopicPartition;
@@ -54,6 +55,7 @@ pub struct Subject {
     pub voters: Vec<String>,
     /// The release to which the incident `rolling-upgrade` upgrades.
     pub target: Option<Era>,
+    pub roll: Roll,
     /// What the report assumes about the traffic.
     pub notes: Vec<String>,
     /// The user's settings that this release does not have.
@@ -67,7 +69,12 @@ fn steps(json: Value) -> Result<Vec<Step>, String> {
 }
 
 impl Subject {
-    pub fn of(ready: &ValidScenario, target: Option<&Era>, set: &[Given]) -> Result<Subject, Problem> {
+    pub fn of(
+        ready: &ValidScenario,
+        target: Option<&Era>,
+        set: &[Given],
+        roll: Roll,
+    ) -> Result<Subject, Problem> {
         let risks =
             ready.scenario().about.iter().filter_map(|line| line.strip_prefix(crate::commands::new::RISK));
         let mut subject = Subject {
@@ -80,6 +87,7 @@ impl Subject {
             topics: BTreeMap::new(),
             voters: Vec::new(),
             target: target.cloned(),
+            roll: roll.with_file(ready.scenario()),
             removed: Vec::new(),
             stated_risks: risks.map(str::to_owned).collect(),
         };

@@ -21,7 +21,7 @@ fn risks(release: &str, changes: &Value) -> Vec<String> {
         "title": "t", "cluster": cluster, "steps": [{ "run_for": "1s" }], "verdicts": { release: "holds" }
     });
     let ready = read_text(Source::of("x.json", &file.to_string()), None, &[], &[]);
-    let subject = ready.and_then(|ready| Subject::of(&ready, None, &[]));
+    let subject = ready.and_then(|ready| Subject::of(&ready, None, &[], Default::default()));
     super::of(&subject.unwrap_or_else(|problem| panic!("{changes}: {problem}")))
 }
 
