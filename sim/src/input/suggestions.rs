@@ -137,6 +137,26 @@ const OTHER_NAMES: &[(&str, &[&str])] = &[
     ("recover", &["restart", "heal"]),
     ("clog", &["cut"]),
     ("unclog", &["heal"]),
+    ("firewall", &["cut"]),
+    ("blackhole", &["cut"]),
+    ("block_listener", &["cut"]),
+    ("packet_loss", &["slow_link"]),
+    ("lose_packets", &["slow_link"]),
+    ("loss", &["slow_link"]),
+    ("new_address", &["restart"]),
+    ("change_address", &["restart"]),
+    ("change_ip", &["restart"]),
+    ("reschedule", &["shutdown", "restart"]),
+    ("delete_pod", &["shutdown", "restart"]),
+    ("rollout", &["rolling_restart"]),
+    ("listener", &["advertise"]),
+    ("listeners", &["advertise"]),
+    ("advertised_listener", &["advertise"]),
+    ("advertised_listeners", &["advertise"]),
+    ("dns", &["dns_outage"]),
+    ("dns_failure", &["dns_outage"]),
+    ("fail_dns", &["dns_outage"]),
+    ("stop_dns", &["dns_outage"]),
     ("freeze", &["pause"]),
     ("suspend", &["pause"]),
     ("unfreeze", &["resume"]),
@@ -278,7 +298,7 @@ pub const REFUSED: &str = "an admin step takes `refused` next to its name: \
     {\"reassign\": {\"orders-0\": [1, 2]}, \"refused\": \"INVALID_REPLICA_ASSIGNMENT\"}";
 
 /// Keys that users write in `cluster` or at the top of a file, each with the hint that names the right place.
-const MISPLACED_KEYS: [(&[&str], &str); 5] = [
+const MISPLACED_KEYS: [(&[&str], &str); 8] = [
     (
         &["rack", "racks", "zone", "zones", "availability_zones"],
         "a rack is the setting `broker.rack` of each broker: \
@@ -297,6 +317,18 @@ const MISPLACED_KEYS: [(&[&str], &str); 5] = [
         &["producer", "producers", "groups"],
         "producers and group members are entries of `cluster.clients`: \
          \"clients\": {\"producer-1\": {\"acks\": \"all\"}, \"consumer-1\": {\"group.id\": \"billing\"}}",
+    ),
+    (
+        &["dns", "vacant"],
+        "this belongs in `cluster.network`: \"network\": {\"dns\": {\"delay\": \"5s\"}, \"vacant\": \"reset\"}",
+    ),
+    (
+        &["listeners", "advertised_listeners", "advertised"],
+        "`cluster.advertise` has the host of each listener: \"advertise\": {\"clients\": \"address\"}",
+    ),
+    (
+        &["bootstrap", "bootstrap_servers"],
+        "this is a setting of a client: \"clients\": {\"producer-1\": {\"bootstrap.servers\": \"broker-0\"}}",
     ),
     (&["kraft", "zookeeper", "mode"], "`cluster.controller` is \"kraft\" or \"zookeeper\""),
 ];
@@ -327,5 +359,7 @@ mod tests {
         assert_eq!(by_other_name("kill_broker", &["kill"]), ["kill"]);
         assert_eq!(by_other_name("stop-broker", &["shutdown"]), ["shutdown"]);
         assert!(by_other_name("weather", &["kill"]).is_empty());
+        assert_eq!(by_other_name("packetLoss", &["cut", "slow_link"]), ["slow_link"]);
+        assert_eq!(by_other_name("dns-failure", &["dns_outage"]), ["dns_outage"]);
     }
 }
