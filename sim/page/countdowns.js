@@ -9,7 +9,7 @@ import { h } from "./dom.js";
 const COUNTDOWNS = 3;
 
 /**
- * For each kind of timer: its setting, and what happens when it expires.
+ * For each kind of timer: its setting or what else decides its length, and what happens when it expires.
  * @type {Record<string, [string, (node: string, about: string) => string]>}
  */
 const TIMERS = {
@@ -29,6 +29,10 @@ const TIMERS = {
   ],
   "initial-rebalance": ["group.initial.rebalance.delay.ms", (_, about) => `group ${about} checks for further members`],
   transaction: ["transaction.timeout.ms", (node, about) => `${node} can abort the transaction of ${about}`],
+  retransmission: ["TCP's backoff", (node, about) => `${node} retransmits to ${about}`],
+  readiness: ["ready_after", (node) => `clients can reach ${node}`],
+  "dns-delay": ["network.dns.delay", (node) => `DNS has the new address of ${node}`],
+  "dns-outage": ["dns_outage", () => "DNS answers again"],
 };
 
 /** Why a timer takes longer than its setting. @type {Record<string, string>} */

@@ -2,6 +2,7 @@
 
 import { after, HELD } from "./run.js";
 import { h, patch, svg } from "./dom.js";
+import { impairmentsAt, retransmissionsAt, wordsOf } from "./network.js";
 import { isGrouped } from "./nodes.js";
 import { readersOf } from "./records.js";
 import { pointAlong, routeBetween } from "./routes.js";
@@ -172,7 +173,14 @@ export class Links {
     this.measure(diagram);
     const cuts = after(run.trace.cuts, event) ?? [];
     const held = indexOf(run).held.filter((message) => isHeld(run, message, event));
-    const ends = [...[...selected, ...held].map(({ from, to }) => [from, to]), ...linksInUse(context), ...cuts];
+    const [impairments, waiting] = [impairmentsAt(run, event), retransmissionsAt(run, event)];
+    const ends = [
+      ...[...selected, ...held].map(({ from, to }) => [from, to]),
+      ...linksInUse(context),
+      ...cuts,
+      ...impairments.map(({ from, to }) => [from, to]),
+      ...waiting,
+    ];
     const keys = new Set(ends.filter(([one, other]) => one !== other).map(([one, other]) => linkKey(one, other)));
     this.drawn = new Set([...keys].slice(0, isGrouped(run) ? LINKS : undefined));
     // A learner's pointer or focus is on a link. Each therefore keeps its element, while others come and go.
@@ -185,6 +193,8 @@ export class Links {
       const isOn = (/** @type {{ from: number, to: number }} */ { from, to }) => linkKey(from, to) === key;
       const state = {
         cuts: cuts.filter(([from, to]) => isOn({ from, to })),
+        impairments: impairments.filter(isOn),
+        isWaiting: waiting.some(([from, to]) => isOn({ from, to })),
         held: held.filter(isOn).at(-1),
         isSelected: selected.some(isOn),
       };
@@ -206,17 +216,25 @@ export class Links {
   }
 
   /**
-   * Renders one link, and its label if it is cut or holds a message.
+   * Renders one link, and its label if it has a fault or waits for a retransmission.
    * @param {ViewContext} context
    * @param {string} key
-   * @param {{ cuts: [number, number][], held: Sent | undefined, isSelected: boolean }} state
+   * @param {{
+   *   cuts: [number, number][],
+   *   impairments: import("./run.js").Impairment[],
+   *   isWaiting: boolean,
+   *   held: Sent | undefined,
+   *   isSelected: boolean,
+   * }} state
    */
-  link({ run, hands }, key, { cuts, held, isSelected }) {
+  link({ run, hands }, key, { cuts, impairments, isWaiting, held, isSelected }) {
     const [one, other] = key.split(":").map(Number);
     const route = this.route(one, other);
     if (!route) return null;
     const name = `the link between ${run.name(one)} and ${run.name(other)}`;
-    const verb = cuts.length > 0 ? "Heal" : "Cut";
+    const worst = impairments.find(({ kind }) => kind !== "loss") ?? impairments.at(0);
+    const words = worst && wordsOf(run, worst);
+    const verb = cuts.length > 0 || worst ? "Heal" : "Cut";
     const isButton = hands?.mayCut(one, other);
     const action = isButton
       ? { role: "button", tabindex: 0, "aria-label": `${verb} ${name}`, "data-do": "link", "data-value": key }
@@ -224,14 +242,22 @@ export class Links {
     let kind = isSelected ? "selected" : "";
     let title = isButton ? `${verb} ${name}` : name;
     let text = "";
-    if (cuts.length > 0) {
+    if (words && !isButton) title = `${name} ${words.does}`;
+    if (cuts.length > 0 || worst?.listener) {
       kind = "cut";
-      text = cuts.length === 1 ? "✕ one way" : "✕ cut";
+      text = cuts.length === 1 ? "✕ one way" : `✕ ${words?.label ?? "cut"}`;
       if (cuts.length === 1) title = `cut from ${run.name(cuts[0][0])} to ${run.name(cuts[0][1])}`;
     } else if (held) {
       kind = "held";
       text = "‖ held";
       title = `held: ${held.words}`;
+    } else if (words) {
+      kind = "held";
+      text = words.label;
+    } else if (isWaiting) {
+      kind = "held";
+      text = "↻ waits for TCP";
+      if (!isButton) title = `${name} works, and a connection waits for its next retransmission`;
     }
     const d = `M${route.map(coordinates).join("L")}`;
     // The middle of a long link is often where it crosses another one.

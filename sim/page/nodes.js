@@ -7,6 +7,7 @@ import { after } from "./run.js";
 import { few, grouped, h, inSeconds } from "./dom.js";
 import { copiesOf, stored } from "./records.js";
 import { isrLabel, lackNote, logLine, PARTS, SHAPES } from "./logs.js";
+import { addressBadges } from "./network.js";
 import { wasElectedOutsideIsr } from "./alerts.js";
 
 /** @typedef {import("./run.js").ViewContext} ViewContext */
@@ -50,6 +51,7 @@ function nodeBox({ run, event, draws, meant, hands }, node, ...content) {
       hands && !buttons ? h("b", {}, name) : h("button", { type: "button" }, name),
       status !== "up" && h("b", { class: `badge ${status}` }, `${SHAPES[status]} ${status.toUpperCase()}`),
       hands?.isShuttingDown(node) && h("b", { class: "badge paused" }, "shutting down"),
+      ...addressBadges(run, event, node).map(([style, text]) => h("b", { class: `badge ${style}` }, text)),
       group && h("b", { class: "badge" }, `group ${group}`),
       isActive && h("b", { class: "badge active" }, kind === "broker" ? "★ controller" : "★ active"),
       isCoordinator && status === "up" && !isGrouped(run) && h("b", { class: "badge" }, "group coordinator"),

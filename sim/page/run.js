@@ -216,6 +216,10 @@
  * }} Wait
  */
 /**
+ * A cut or a loss of one direction of a link.
+ * @typedef {{ from: number, to: number, kind: string, listener: string | null, share: string | null }} Impairment
+ */
+/**
  * @typedef {object} Trace
  * @property {string} format
  * @property {number} version
@@ -253,6 +257,8 @@
  * @property {number[]} samples
  * @property {string[]} sampled_metrics
  * @property {Changes<[from: number, to: number][]>} cuts
+ * @property {Changes<Impairment[]>} [impairments]
+ * @property {Changes<{ node: number, has_moved: boolean, localhost: string[] }[]>} [hosts]
  * @property {Changes<[from: number, to: number][]>} [holds]
  * @property {Changes<{ kind: string, node: number, about: string, ends_us: number, length_us: number }[]>} timers
  * @property {Group[]} groups

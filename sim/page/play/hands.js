@@ -1,6 +1,5 @@
 // The faults that a learner can inject by clicking a node or a link.
 
-import { after } from "../run.js";
 import { h } from "../dom.js";
 
 /** Each fault of a process, with its label and what distinguishes it. @type {Record<string, [string, string]>} */
@@ -70,17 +69,6 @@ export function handsAt({ faults, nodes }, run, event, actions) {
       );
     },
   };
-}
-
-/**
- * Returns the step that cuts a link, or heals it if it is cut.
- * @param {import("../run.js").Run} run
- * @param {number} event
- * @param {number[]} ends
- */
-export function stepOfLink(run, event, ends) {
-  const isCut = after(run.trace.cuts, event)?.some((cut) => cut.every((node) => ends.includes(node)));
-  return { [isCut ? "heal" : "cut"]: { from: run.name(ends[0]), to: run.name(ends[1]) } };
 }
 
 /** Says how a fault is injected. @param {import("./session.js").Opening} opening */

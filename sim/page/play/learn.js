@@ -16,7 +16,8 @@ import { Clerk } from "./clerk.js";
 import { comparisonOf } from "./comparison.js";
 import { Details } from "./details.js";
 import { download, messageOf } from "./files.js";
-import { handsAt, instructionFor, stepOfLink } from "./hands.js";
+import { handsAt, instructionFor } from "./hands.js";
+import { NetworkFaults } from "./network.js";
 import { Judge } from "./judge.js";
 import { newsOf } from "./news.js";
 import { advanceSlowly, countdownFor, episodesOf, REAL_TIME, speedUp } from "./pace.js";
@@ -112,6 +113,7 @@ export class Playground {
     this.clock = h("span", { class: "clock" });
     this.axis = new Axis((micros) => this.seek(micros));
     this.switches = new Switches(opening.releases, (name, value) => this.enqueue(() => this.changeSwitch(name, value)));
+    this.network = new NetworkFaults(!opening.challenge);
     this.challenge = opening.challenge && new ChallengePanel(file.name, opening.about, opening.challenge);
     this.comparison = h("section");
     this.judge = new Judge(this.secondClerk, this.challenge);
@@ -160,6 +162,7 @@ export class Playground {
       { class: "sidebar" },
       this.challenge?.element,
       this.switches.element,
+      this.network.element,
       this.notice,
       this.comparison,
       costs,
@@ -333,12 +336,12 @@ export class Playground {
       });
   }
 
-  /** Injects a fault at the shown moment. It replaces all later ones. @param {object} step */
-  async inject(step) {
+  /** Injects a fault at the shown moment. It replaces all later ones. @param {object[]} steps */
+  async inject(...steps) {
     const { session, picture } = this.current;
     const past = cutAt(session, picture, this.micros);
     this.say("");
-    await this.load(withMove(past, step), { timeOf: (next) => originOf(next) + past.lasts_us, hasSamePast: true });
+    await this.load(withMove(past, steps), { timeOf: (next) => originOf(next) + past.lasts_us, hasSamePast: true });
   }
 
   /** @param {string} name @param {string} value */
@@ -415,9 +418,8 @@ export class Playground {
     /** @type {Record<string, () => void>} */
     const actions = {
       play: () => this.setPlaying(!this.isPlaying),
-      step: () => this.enqueue(() => this.inject(JSON.parse(value))),
-      link: () =>
-        this.enqueue(() => this.inject(stepOfLink(this.current.run, this.context.event, value.split(":").map(Number)))),
+      step: () => this.enqueue(() => this.inject(...this.network.stepsOfButton(this.context, JSON.parse(value)))),
+      link: () => this.enqueue(() => this.inject(this.network.stepOfLink(this.context, value.split(":").map(Number)))),
       // A touch screen cannot point, and some browsers do not focus a button that is clicked.
       node: () => element?.querySelector("button")?.focus(),
       save: () => this.enqueue(() => this.save()),

@@ -2,6 +2,7 @@
 
 import { after } from "../run.js";
 import { few, grouped } from "../dom.js";
+import { impairmentsAt } from "../network.js";
 import { countOf } from "./cards.js";
 import { IN_FLIGHT, periodsOf } from "./causes.js";
 
@@ -108,6 +109,9 @@ function stateOfCluster({ run, event, micros }, records) {
     if (names.length > 0) sentences.push(`${listed(names)} ${names.length === 1 ? "is" : "are"} ${status}`);
   }
   if (after(cuts, event)?.length) sentences.push("the network is cut");
+  const impairments = impairmentsAt(run, event);
+  if (impairments.some(({ listener }) => listener)) sentences.push("a listener is blocked");
+  if (impairments.some(({ kind }) => kind === "loss")) sentences.push("a link loses packets");
   const existing = partitions.filter(({ agreed }) => after(agreed, event));
   const leaderless = existing.filter((partition) => run.leader(partition, event) === null).map(({ name }) => name);
   const isFull = existing.every(

@@ -120,14 +120,14 @@ export function cutAt(session, { breaks }, micros) {
 }
 
 /**
- * Returns the session with a fault at its end, which then runs on.
+ * Returns the session with the steps of a fault at its end, which then runs on.
  * @param {Session} session
- * @param {object} step
+ * @param {object[]} steps
  * @returns {Session}
  */
-export const withMove = (session, step) => ({
+export const withMove = (session, steps) => ({
   ...session,
-  moves: [...session.moves, { after_us: session.lasts_us, step }],
+  moves: [...session.moves, ...steps.map((step) => ({ after_us: session.lasts_us, step }))],
   lasts_us: session.lasts_us + LOOKAHEAD,
 });
 

@@ -6,9 +6,9 @@ use crate::base::groups::MemberView;
 use crate::base::nodes::client_node_name;
 use crate::engine::disk::SimDisk;
 use crate::engine::load::{PendingRequest, Usage};
+use crate::engine::net::Network;
 use crate::programs::request_faults::Identity;
 use crate::story::timeline::{Machines, Timeline, TimelineContext};
-use kafka::collections::SortedSet;
 use kafka::ids::NodeId;
 use kafka::time::Timestamp;
 use std::sync::Arc;
@@ -59,12 +59,8 @@ impl Machines for World {
         server.flat_map(|server| server.pending_requests()).take(most).collect()
     }
 
-    fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
-        self.kernel.network.links.is_cut(from, to)
-    }
-
-    fn holds(&self) -> SortedSet<(NodeId, NodeId)> {
-        self.kernel.network.links_with_held_packets()
+    fn network(&self) -> &Network {
+        &self.kernel.network
     }
 
     fn node_of_member(&self, group: &Arc<str>, member: MemberView<'_>) -> Option<NodeId> {

@@ -94,7 +94,10 @@ impl Session {
 
     fn check_allowed(&self, file: &ValidScenario) -> Result<(), Problem> {
         let Some(challenge) = &file.scenario().challenge else {
-            return self.steps.iter().try_for_each(|step| allows_step(&FaultKind::ALL, &[], step));
+            let is_of_network =
+                |step: &Step| matches!(step, Step::SlowLink(_) | Step::Advertise(_) | Step::DnsOutage(_));
+            let mut others = self.steps.iter().filter(|step| !is_of_network(step));
+            return others.try_for_each(|step| allows_step(&FaultKind::ALL, &[], step));
         };
         for step in &self.steps {
             allows_step(&challenge.faults, &challenge.nodes, step)?;

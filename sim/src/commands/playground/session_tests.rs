@@ -111,6 +111,25 @@ fn a_goal_that_is_about_to_fail_does_not_solve_a_challenge() {
 }
 
 #[test]
+fn the_faults_of_the_network_are_allowed_outside_a_challenge() {
+    let steps = json!([
+        { "slow_link": { "from": "broker-0", "to": "broker-1", "loss": "30%" } },
+        { "dns_outage": { "for": "5s" } },
+        { "kill": "broker-1" },
+        { "advertise": { "node": "broker-1", "listener": "clients", "as": "localhost" } },
+        { "restart": { "node": "broker-1", "address": "new" } }
+    ]);
+    let judged = |name| ask(&json!({ "do": "judge", "session": session(name, &json!({ "steps": steps })) }));
+    let response = judged("tour/11-keys");
+    assert_eq!(response["answer"]["missed"], json!([]), "{response}");
+    let refusal = judged("challenges/01-replicas");
+    assert!(
+        refusal["text"].as_str().is_some_and(|text| text.contains("`slow_link` is not allowed")),
+        "{refusal}"
+    );
+}
+
+#[test]
 fn a_challenge_refuses_what_it_does_not_allow() {
     for (name, actions, error) in [
         ("01-replicas", json!({ "steps": steps("kill broker-0") }), "only in broker-1, broker-2"),

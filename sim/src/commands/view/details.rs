@@ -3,13 +3,16 @@
 
 use super::model::ViewModel;
 use kafka::collections::SortedMap;
+use kafka::endpoint::Listener;
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use serde_json::{Map, Value, json};
 use simulator::base::facts::EventId;
 use simulator::causes::scope::Scope;
 use simulator::engine::load::ByActivity;
+use simulator::engine::net::link::CutKind;
 use simulator::history::accounts::ledger::{Outcome, acks_name};
-use simulator::story::timeline::{Batch, Log, Removal, Series, Storage, is_own, is_sampled};
+use simulator::language::grammar::words::Share;
+use simulator::story::timeline::{Batch, Impairment, Log, Removal, Series, Storage, is_own, is_sampled};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -20,6 +23,25 @@ pub(super) fn merged(mut object: Value, more: Value) -> Value {
         fields.extend(more);
     }
     object
+}
+
+fn listener_name(listener: Listener) -> &'static str {
+    match listener {
+        Listener::Clients => "clients",
+        Listener::Brokers => "brokers",
+        Listener::Controllers => "controllers",
+    }
+}
+
+fn impairment(&(from, to, impairment): &(NodeId, NodeId, Impairment)) -> Value {
+    let (kind, listener, share) = match impairment {
+        Impairment::Cut(CutKind::Silent, listener) => ("silent", listener, None),
+        Impairment::Cut(CutKind::Reset, listener) => ("reset", listener, None),
+        Impairment::Cut(CutKind::Unreachable, listener) => ("unreachable", listener, None),
+        Impairment::Cut(CutKind::Proxy, listener) => ("proxy", listener, None),
+        Impairment::Loss(share) => ("loss", None, Some(Share(share).to_string())),
+    };
+    json!({ "from": from.0, "to": to.0, "kind": kind, "listener": listener.map(listener_name), "share": share })
 }
 
 impl ViewModel<'_> {
@@ -58,6 +80,8 @@ impl ViewModel<'_> {
             "samples": Value::from_iter(self.moments.samples.iter().map(|event| self.number(*event))),
             "sampled_metrics": metrics.filter(|name| is_sampled(name)).collect::<BTreeSet<_>>(),
             "cuts": self.changes(&details.cuts, |cuts| cuts.iter().map(|(from, to)| json!([from.0, to.0])).collect()),
+            "impairments": self.changes(&details.network.impairments, |all| all.iter().map(impairment).collect()),
+            "hosts": self.hosts(),
             "holds": self.changes(&details.holds, |holds| holds.iter().map(|(from, to)| json!([from.0, to.0])).collect()),
             "traffic": Value::from_iter(self.moments.messages.traffic.iter().map(|(kind, messages)| (kind.name(), messages.clone()))),
             "worst_partition": self.worst_partition().map(|partition| partition.to_string()),
@@ -91,6 +115,15 @@ impl ViewModel<'_> {
             })
         });
         json!({ "point": point, "introduced": presentation.introduced })
+    }
+
+    fn hosts(&self) -> Value {
+        self.changes(&self.moments.details.network.hosts, |hosts| {
+            Value::from_iter(hosts.iter().map(|host| {
+                let localhost = Value::from_iter(host.localhost.iter().copied().map(listener_name));
+                json!({ "node": host.node.0, "has_moved": host.has_moved, "localhost": localhost })
+            }))
+        })
     }
 
     fn timers(&self) -> Value {

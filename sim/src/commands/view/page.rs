@@ -33,6 +33,7 @@ const MODULES: &[&str] = &[
     include_str!("../../../page/countdowns.js"),
     include_str!("../../../page/alerts.js"),
     include_str!("../../../page/beside.js"),
+    include_str!("../../../page/network.js"),
     include_str!("../../../page/nodes.js"),
     include_str!("../../../page/routes.js"),
     include_str!("../../../page/links.js"),

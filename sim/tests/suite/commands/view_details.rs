@@ -1,6 +1,7 @@
 //! Tests the parts of a trace that the views of single subjects draw, against the story and the simulated cluster.
 
 use super::view::{after, seen, story};
+use crate::support::folder::Folder;
 use kafka::ids::NodeId;
 use serde_json::{Value, json};
 use simulator::simulation::World;
@@ -79,4 +80,42 @@ fn each_removed_batch_has_its_cause() {
     assert_eq!(removed("tour/06-unclean-election"), json!([["m2", "truncation"]]));
     assert_eq!(removed("log/records-stamped-yesterday")[0][1], "retention");
     assert_eq!(removed("tour/04-failover"), json!([]));
+}
+
+#[test]
+fn the_trace_has_the_faults_of_the_network_and_their_countdowns() {
+    let file = r#"{ "format": 4, "title": "t", "verdicts": { "4.4": "holds" }, "allow_no_effect": true,
+      "cluster": { "brokers": 2, "network": { "dns": { "delay": "3s" } }, "topics": { "t": { "assignment": [[0]] } } },
+      "steps": [
+        { "produce": { "to": "t-0", "value": "m1" } }, { "run_for": "1s" },
+        { "cut": { "from": "producer-1", "to": "broker-0", "listener": "clients", "answer": "unreachable" } },
+        { "produce": { "to": "t-0", "value": "m2" } }, { "run_for": "4s" },
+        { "heal": { "from": "producer-1", "to": "broker-0" } }, { "run_for": "4s" },
+        { "slow_link": { "from": "broker-0", "to": "broker-1", "loss": "2%", "one_way": true } },
+        { "advertise": { "node": "broker-1", "listener": "clients", "as": "localhost" } }, { "kill": "broker-1" },
+        { "restart": { "node": "broker-1", "address": "new", "ready_after": "5s" } },
+        { "dns_outage": { "for": "2s" } }, { "run_for": "6s" }
+      ] }"#;
+    let folder = Folder::with(&[("n.json", file)]);
+    folder.trial("view n.json --format trace -o trace.json").says(0, &[]);
+    let trace: Value =
+        serde_json::from_str(&folder.read("trace.json").expect("the file exists")).expect("JSON");
+    let all =
+        |field: &str| Vec::from_iter(list(&trace[field]).iter().flat_map(|change| list(&change[1]).to_vec()));
+    let impairments =
+        all("impairments").into_iter().map(|own| json!([own["kind"], own["listener"], own["share"]]));
+    assert_eq!(
+        Value::from_iter(impairments),
+        json!([["unreachable", "clients", null], ["loss", null, "2%"]])
+    );
+    let host = all("hosts").pop().expect("broker-1 has moved");
+    assert_eq!((&host["has_moved"], &host["localhost"]), (&json!(true), &json!(["clients"])));
+    let timers = all("timers");
+    let tenths = |kind: &str| {
+        Some(timers.iter().find(|timer| timer["kind"] == kind)?["length_us"].as_u64()? / 100_000)
+    };
+    assert_eq!(
+        ["retransmission", "readiness", "dns-delay", "dns-outage"].map(tenths),
+        [67, 50, 30, 20].map(Some)
+    );
 }

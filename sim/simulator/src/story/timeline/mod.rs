@@ -13,7 +13,7 @@ mod messages;
 mod sampling;
 mod traffic;
 
-pub use details::{Batch, Machines, Storage};
+pub use details::{Batch, Impairment, Machines, Storage};
 pub use logs::Removal;
 pub use logs::{Cell, Log};
 pub use messages::{Fate, Message, Messages};

@@ -42,7 +42,7 @@ impl Timeline {
         }
         // A release is a fault too.
         if std::mem::take(&mut self.messages.has_new_hold) || has_fault || event == self.first {
-            self.details.holds.set(event, machines.holds());
+            self.details.holds.set(event, machines.network().links_with_held_packets());
         }
         let has_line = std::mem::replace(&mut self.story_lines, story_lines) < story_lines;
         let has_news = std::mem::take(&mut self.has_note) || !self.changed_replicas.is_empty();

@@ -7,6 +7,7 @@
 mod batches;
 mod consumers;
 mod coordinators;
+mod network;
 mod quorum;
 mod real_members;
 mod shares;
@@ -14,6 +15,7 @@ mod storage;
 mod timers;
 
 pub use batches::Batch;
+pub use network::Impairment;
 pub use storage::Storage;
 
 use super::Series;
@@ -22,7 +24,8 @@ use crate::base::groups::MemberView;
 use crate::base::nodes::Nodes;
 use crate::engine::disk::SimDisk;
 use crate::engine::load::{ByActivity, PendingRequest, Usage};
-use kafka::collections::{SortedMap, SortedSet};
+use crate::engine::net::Network;
+use kafka::collections::{SharedSort, SortedMap, SortedSet};
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::time::Timestamp;
 use std::sync::Arc;
@@ -37,9 +40,7 @@ pub trait Machines {
     fn usage(&self, node: NodeId) -> Option<Usage>;
     /// Returns the first `most` requests that a broker's handler threads work on or that wait for them.
     fn pending_requests(&self, node: NodeId, most: usize) -> Vec<PendingRequest>;
-    fn is_cut(&self, from: NodeId, to: NodeId) -> bool;
-    /// Returns the sender and the receiver of each link on which a fault holds a message back.
-    fn holds(&self) -> SortedSet<(NodeId, NodeId)>;
+    fn network(&self) -> &Network;
     /// Returns the node that stands for a real client in a group, unless its process is known to have ended.
     fn node_of_member(&self, group: &Arc<str>, member: MemberView<'_>) -> Option<NodeId>;
 }
@@ -64,6 +65,7 @@ pub struct Details {
     pub cuts: Series<Vec<(NodeId, NodeId)>>,
     /// The links on which a fault holds a message back, each as sender and receiver.
     pub holds: Series<SortedSet<(NodeId, NodeId)>>,
+    pub network: network::NetworkDetails,
     pub timers: Series<Vec<timers::Timer>>,
     pub consumers: consumers::Consumers,
     pub coordinators: coordinators::Coordinators,
@@ -111,15 +113,21 @@ impl Details {
         }
     }
 
-    /// Records which links are cut.
+    /// Records which links are cut, and what else a fault has done to the network.
     pub(super) fn read_links(&mut self, event: EventId, nodes: &Nodes, machines: &dyn Machines) {
         let pairs = nodes.ids().flat_map(|from| nodes.ids().map(move |to| (from, to)));
-        self.cuts.set(event, pairs.filter(|(from, to)| machines.is_cut(*from, *to)).collect());
+        let network = machines.network();
+        self.cuts.set(event, pairs.filter(|(from, to)| network.links.is_cut(*from, *to)).collect());
+        self.network.read_fault(event, nodes, network);
     }
 
     /// Records the values that change with time alone.
     pub(super) fn sample(&mut self, event: EventId, nodes: &Nodes, machines: &dyn Machines) {
-        self.timers.set(event, timers::awaited(nodes, machines, &self.consumers.member_ids));
+        let mut timers = timers::awaited(nodes, machines, &self.consumers.member_ids);
+        timers.extend(self.network.timers(nodes, machines.network()));
+        timers.shared_sort_by_key(|timer| timer.ends);
+        self.timers.set(event, timers);
+        self.network.read_hosts(event, nodes, machines.network());
         let unflushed = self.storage.iter().filter(|(_, storage)| storage.has_unflushed_bytes());
         for (partition, node) in unflushed.map(|(replica, _)| *replica).collect::<Vec<_>>() {
             self.read_replica(event, (node, partition), nodes, machines);

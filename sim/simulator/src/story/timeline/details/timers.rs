@@ -7,7 +7,7 @@ use super::Machines;
 use super::coordinators::{groups_of, transactions_of};
 use crate::base::nodes::{Nodes, Status};
 use kafka::broker::Broker;
-use kafka::collections::{SharedSort, SortedMap};
+use kafka::collections::SortedMap;
 use kafka::consumer::application::Doing;
 use kafka::group::consumer_group::Timeout;
 use kafka::group::metadata::DelayedJoin;
@@ -33,7 +33,7 @@ pub struct Timer {
     pub length: Micros,
 }
 
-/// Returns the timers that the cluster is waiting for, the earliest first.
+/// Returns the timers that the cluster is waiting for.
 pub(super) fn awaited(
     nodes: &Nodes,
     machines: &dyn Machines,
@@ -49,7 +49,6 @@ pub(super) fn awaited(
         }
     }
     search.found.retain(|timer| timer.length > Micros::ZERO);
-    search.found.shared_sort_by_key(|timer| timer.ends);
     search.found
 }
 
@@ -78,7 +77,8 @@ impl TimerSearch<'_> {
         usual: Micros,
     ) {
         let slot = self.nodes.slot(peer);
-        if slot.status != Status::Up || self.machines.is_cut(peer, node) || self.has_run_for(usual, timer) {
+        let is_cut = self.machines.network().links.is_cut(peer, node);
+        if slot.status != Status::Up || is_cut || self.has_run_for(usual, timer) {
             self.add(kind, node, &slot.name, timer);
         }
     }
