@@ -41,7 +41,7 @@ pub mod strategies;
 mod world;
 
 pub use aftermath::{Failed, Finding};
-pub use cluster::{Cluster, ClusterCheck, Node, Record, Replica, State};
+pub use cluster::{Cluster, ClusterCheck, CutKind, Host, Listener, Node, Record, Replica, State};
 pub use explore::{ExploreCheck, Report};
 #[cfg(feature = "cli")]
 pub use program::test;

@@ -9,12 +9,14 @@ use super::draw::Random;
 use super::random_faults::builder::{About, FaultBuilder};
 use super::random_faults::fault::{Fault, Stop};
 use super::random_faults::table::FaultKind;
-use super::shape::{Shape, broker, is_internal};
+use super::shape::{Shape, broker, is_internal, millis, node};
+use super::steps::slow_link;
 use super::workload::Planned;
 use crate::language::check::names::{Client, ClientKind};
 use crate::language::grammar::cluster::{Cluster, TopicSpec};
-use crate::language::grammar::step::Step;
-use crate::language::grammar::words::Role;
+use crate::language::grammar::network::{Answer, HostWord, Listeners};
+use crate::language::grammar::step::{DnsOutage, NewAddress, SlowLink, Step};
+use crate::language::grammar::words::{Role, Share, Span};
 use crate::runner::driven::{DrivenView, READER};
 use kafka::era::Era;
 use kafka::time::Micros;
@@ -51,7 +53,7 @@ pub struct ClusterFaults {
 
 impl ClusterFaults {
     /// Returns the steps of one fault, each with its delay, or none if the cluster has no topic. A step that holds
-    /// messages gets the `name`.
+    /// messages gets the `name`. `of_network` decides about losses, addresses and the kind of a cut.
     ///
     /// A step that ends the fault may name more nodes than the fault has hit, and may be impossible at first.
     pub fn draw(
@@ -59,13 +61,29 @@ impl ClusterFaults {
         view: DrivenView<'_>,
         cluster: &Cluster,
         era: &Era,
-        random: &Random,
+        (random, of_network): (&Random, &Random),
         name: String,
     ) -> Vec<Planned> {
         let shape = shape_of(view, cluster, era);
         if shape.partitions.is_empty() {
             return Vec::new();
         }
+        let mut planned = match of_network.one_in(10) {
+            true => packet_loss(&shape, of_network),
+            false => self.draw_kind(view, cluster, &shape, random, name),
+        };
+        vary_network(&mut planned, cluster, &shape, of_network);
+        planned
+    }
+
+    fn draw_kind(
+        &mut self,
+        view: DrivenView<'_>,
+        cluster: &Cluster,
+        shape: &Shape,
+        random: &Random,
+        name: String,
+    ) -> Vec<Planned> {
         let values_of = |setting: &str| -> Vec<String> {
             let clients = view.names.clients.iter();
             clients.filter_map(|client| Some(client.spec.settings.get(setting)?.0.clone())).collect()
@@ -98,8 +116,8 @@ impl ClusterFaults {
                 Role::TransactionCoordinator(random.of(&transactional_ids))
             }
             kind => {
-                let budget = self.budget.get_or_insert_with(|| Budget::of(&shape, false));
-                let mut builder = FaultBuilder::new(&shape, random, name, About::ANY, budget);
+                let budget = self.budget.get_or_insert_with(|| Budget::of(shape, false));
+                let mut builder = FaultBuilder::new(shape, random, name, About::ANY, budget);
                 builder.controllers = controllers;
                 builder.make(kind);
                 let mut planned = Vec::new();
@@ -117,6 +135,44 @@ impl ClusterFaults {
         };
         let stop = random.of::<Stop>(&[Fault::kill, Fault::pause, Fault::shut_down]);
         stop(&coordinator).ended_on(&shape.broker_roles()).between(Micros::ZERO, shape.outage(random))
+    }
+}
+
+/// Makes the links between one broker and all other brokers and clients lose a share of their packets for a while.
+fn packet_loss(shape: &Shape, random: &Random) -> Vec<Planned> {
+    let mut others = shape.broker_roles();
+    let broker = others.remove(random.index_in(&others));
+    let clients =
+        shape.producers.iter().map(|(name, _)| name).chain(shape.members.iter().map(|(name, _)| name));
+    others.extend(clients.map(|name| node(name)));
+    let link = SlowLink { latency: None, ..slow_link(vec![broker], others, 0, None) };
+    let losing = |per_million| Step::SlowLink(SlowLink { loss: Some(Share(per_million)), ..link.clone() });
+    Fault::new(losing(random.of(&[10_000, 100_000, 300_000])), losing(0))
+        .between(Micros::ZERO, shape.outage(random))
+}
+
+/// Sometimes gives the cuts of a fault another kind, and lets its brokers return late or at new addresses. Only a node
+/// that connects again notices an outage of DNS, so that comes together with another fault.
+fn vary_network(planned: &mut Vec<Planned>, cluster: &Cluster, shape: &Shape, random: &Random) {
+    let Listeners { clients, brokers, controllers } = &cluster.advertise;
+    // Nobody may find a cluster again whose fixed addresses have all changed.
+    let may_move = ![clients, brokers, controllers].contains(&&Some(HostWord::Address));
+    let address = (random.one_in(4) && may_move).then_some(NewAddress::New);
+    let ready_after = random.one_in(4).then(|| Span(millis(random.between(500, 15_000))));
+    let answer = random.of(&[None, None, Some(Answer::Reset), Some(Answer::Unreachable)]);
+    let proxy = answer.is_none() && random.one_in(3);
+    for (_, step) in planned.iter_mut() {
+        match step {
+            Step::Restart(restart) if shape.broker_roles().contains(&restart.node) => {
+                (restart.address, restart.ready_after) = (address.clone(), ready_after);
+            }
+            Step::Cut(cut) => (cut.answer, cut.proxy) = (answer, proxy),
+            _ => {}
+        }
+    }
+    if random.one_in(8) {
+        let span = Span(millis(random.between(1_000, 15_000)));
+        planned.insert(0, (Micros::ZERO, Step::DnsOutage(DnsOutage { span })));
     }
 }
 

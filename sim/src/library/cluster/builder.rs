@@ -1,6 +1,7 @@
 //! The builder with which a Rust test describes its cluster, and is run with each seed.
 
-use super::driver::Cluster;
+use super::driver::{Cluster, span_of};
+use super::network::{Host, Listener};
 use super::runs::{Stopped, run_seeds};
 use super::setup::Setup;
 use crate::library::aftermath::{Aftermath, Failed, failure_files};
@@ -68,6 +69,34 @@ impl ClusterCheck {
         let settings: Map<String, Value> =
             settings.iter().map(|(setting, value)| ((*setting).to_owned(), json!(value))).collect();
         self.with(json!({ "clients": { name: settings } }))
+    }
+
+    /// Sets the host that all servers advertise on a listener. The default is their name.
+    ///
+    /// A client finds the brokers through its setting `bootstrap.servers`, which has names of brokers, or `brokers` for
+    /// one name with the addresses of all. The default is the names of all brokers.
+    ///
+    /// ```
+    /// use trial::library::{Host, Listener};
+    ///
+    /// trial::cluster()
+    ///     .topic("orders", 1, 3)
+    ///     .advertise(Listener::Clients, Host::Stable)
+    ///     .client("producer-1", &[("bootstrap.servers", "broker-0,broker-1")])
+    ///     .check(|cluster| {
+    ///         let record = cluster.produce("orders-0", "m1");
+    ///         cluster.run_until(|now| now.is_acked(record));
+    ///     });
+    /// ```
+    pub fn advertise(self, listener: Listener, host: Host) -> Self {
+        let listener = listener.word().to_string();
+        self.with(json!({ "advertise": { listener: host.word() } }))
+    }
+
+    /// Sets the time from a node's start at a new address until DNS has that address. The default is zero.
+    #[track_caller]
+    pub fn dns_delay(self, delay: Duration) -> Self {
+        self.with(json!({ "network": { "dns": { "delay": span_of(delay) } } }))
     }
 
     /// Changes a setting wherever it applies, such as `min.insync.replicas` or `acks`. With a prefix, as in

@@ -4,12 +4,11 @@ use super::driver::{Cluster, fail, span_of};
 use super::names::Node;
 use super::own_code::ProcessFault;
 use super::state::{State, valid};
-use super::steps::one;
 use simulator::language::check::given;
 use simulator::language::grammar::step::{
-    Cut, Link, LogDirFault, LogDirStep, Messages, PATIENCE, PowerOff, RestartWith, Step, SurvivesWord,
+    LogDirFault, LogDirStep, Messages, PATIENCE, PowerOff, RestartWith, Step, SurvivesWord,
 };
-use simulator::language::grammar::words::{Many, Role, Setting, Span, Table};
+use simulator::language::grammar::words::{Role, Setting, Span, Table};
 use simulator::language::syntax::problem::{Problem, near};
 use std::fmt::Display;
 use std::time::Duration;
@@ -18,7 +17,7 @@ use std::time::Duration;
 const LONGEST_SHUTDOWN: Duration = Duration::from_secs(360);
 
 #[track_caller]
-fn role(node: impl Display) -> Role {
+pub(super) fn role(node: impl Display) -> Role {
     valid(Role::parse(&node.to_string()).map_err(Problem::new))
 }
 
@@ -86,7 +85,7 @@ impl Cluster<'_> {
     }
 
     #[track_caller]
-    fn refuse_misspelt_application(&self, name: &str) {
+    pub(super) fn refuse_misspelt_application(&self, name: &str) {
         let view = self.run.view();
         let known = view.applications.iter().flat_map(|it| it.statuses.keys()).map(String::as_str);
         if let Some(meant) = near(name, known).filter(|_| view.node(name).is_err()) {
@@ -182,65 +181,6 @@ impl Cluster<'_> {
         let at = role(node);
         let thousandths = self.perform(|run| run.metric(at, name))?.0?;
         Some(thousandths as f64 / 1000.0)
-    }
-
-    /// Returns the nodes that a name stands for in a fault of the network.
-    #[track_caller]
-    fn nodes_called(&mut self, node: impl Display) -> Many<Role> {
-        let name = node.to_string();
-        self.run_own_code();
-        let Some(executor) = self.executor.as_ref().filter(|_| self.application_named(&name).is_some())
-        else {
-            self.refuse_misspelt_application(&name);
-            return one(role(name));
-        };
-        let mut clients = Vec::new();
-        for node in executor.environment.nodes.borrow().iter().filter(|node| node.application == name) {
-            // A paused application may have a client whose node does not exist yet.
-            clients
-                .extend(self.run.view().world.nodes.find(&node.name).map(|_| Role::Node(node.name.clone())));
-        }
-        if clients.is_empty() {
-            fail(&format!("{name} has not created a client yet"));
-        }
-        Many(clients)
-    }
-
-    /// Cuts the network between two nodes, in both directions.
-    #[track_caller]
-    pub fn cut(&mut self, node: impl Display, other: impl Display) {
-        let cut = Cut::between(self.nodes_called(node), self.nodes_called(other));
-        self.execute(Step::Cut(cut));
-    }
-
-    /// Ends a cut between two nodes.
-    #[track_caller]
-    pub fn heal(&mut self, node: impl Display, other: impl Display) {
-        let link = Link { from: self.nodes_called(node), to: self.nodes_called(other) };
-        self.execute(Step::Heal(link));
-    }
-
-    /// Cuts a node off from all brokers, controllers and clients, and from ZooKeeper.
-    #[track_caller]
-    pub fn isolate(&mut self, node: impl Display) {
-        let Link { from, to } = self.links_of(&node.to_string());
-        self.execute(Step::Cut(Cut::between(from, to)));
-    }
-
-    /// Ends all cuts between a node and the others.
-    #[track_caller]
-    pub fn reconnect(&mut self, node: impl Display) {
-        let link = self.links_of(&node.to_string());
-        self.execute(Step::Heal(link));
-    }
-
-    #[track_caller]
-    fn links_of(&mut self, node: &str) -> Link {
-        let from = self.nodes_called(node);
-        let view = self.run.view();
-        let mut others = view.other_nodes(valid(view.node(&from.0[0].to_string())));
-        others.retain(|other| !from.0.contains(other));
-        Link { from, to: Many(others) }
     }
 
     /// Holds the requests of an API, such as `Fetch`, from one node to another. Later messages on the same connection

@@ -1,8 +1,8 @@
 //! Tests that drive a cluster from Rust, step by step. [`crate::cluster()`] returns their builder.
 //!
 //! - `builder` configures the cluster, and `runs` calls the test for each seed.
-//! - `driver` has [`Cluster`], which executes steps and ends the test at a failure. `steps` and `faults` have its typed
-//!   steps, `own_code` its applications, and `random_faults` its random faults.
+//! - `driver` has [`Cluster`], which executes steps and ends the test at a failure. `steps`, `faults` and `network`
+//!   have its typed steps, `own_code` its applications, and `random_faults` its random faults.
 //! - `state` and `names` have the read-only types.
 //! - `choices` has the random choices of a test, and `shrinking` simplifies them after a failure.
 //! - `expected` compares a run with what the test expects, and `report` describes and saves a failure.
@@ -13,6 +13,7 @@ mod driver;
 mod expected;
 mod faults;
 mod names;
+mod network;
 mod own_code;
 mod random_faults;
 mod report;
@@ -25,4 +26,5 @@ mod steps;
 pub use builder::ClusterCheck;
 pub use driver::Cluster;
 pub use names::{Node, Record};
+pub use network::{CutKind, Host, Listener};
 pub use state::{Replica, State};

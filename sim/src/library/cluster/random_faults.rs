@@ -8,6 +8,7 @@ use crate::library::executor::Purpose;
 use crate::library::executor::moments::Moment;
 use kafka::time::{Micros, Time};
 use simulator::base::nodes::Status;
+use simulator::language::grammar::cluster::Cluster as Description;
 use simulator::language::grammar::step::{Step, Victim};
 use simulator::language::grammar::step_words::in_words;
 use simulator::language::grammar::words::{Role, Span};
@@ -89,6 +90,8 @@ enum Action {
 struct Agenda {
     actions: Vec<(Time, Action)>,
     end: Time,
+    /// The time at which the last outage of DNS, late broker and cached address of these faults has ended.
+    network_settles: Time,
     /// The nodes that a random fault has stopped or paused. No others are restarted or resumed.
     stopped: Vec<Role>,
 }
@@ -116,9 +119,10 @@ impl Cluster<'_> {
     /// its groups have recovered.
     ///
     /// The faults are those of `trial explore` after which Kafka still has every acknowledged record: brokers and
-    /// controllers are killed, paused or shut down, links are cut, and messages are held, delayed or lost. Half of the
-    /// faults kill or pause an application instead, at a moment such as just before its commit. They are more frequent
-    /// at the start, when the most records are in flight.
+    /// controllers are killed, paused or shut down, brokers return late or at new addresses, links are cut or lose
+    /// packets, DNS fails, and messages are held, delayed or lost. Half of the faults kill or pause an application
+    /// instead, at a moment such as just before its commit. They are more frequent at the start, when the most records
+    /// are in flight.
     ///
     /// If the test fails, it is called again with fewer of these faults, and the report lists those that it needs.
     ///
@@ -142,7 +146,7 @@ impl Cluster<'_> {
             let action = self.wait_for_action(&mut agenda);
             self.take_action(action, &mut agenda);
         }
-        self.wait_until_time(agenda.end);
+        self.wait_until_time(agenda.end.max(agenda.network_settles));
         self.wait_for_recovery(&mut agenda);
     }
 
@@ -152,7 +156,12 @@ impl Cluster<'_> {
 
     fn draw_agenda(&mut self, duration: Micros) -> Agenda {
         let start = self.time();
-        let mut agenda = Agenda { actions: Vec::new(), end: start + duration, stopped: Vec::new() };
+        let mut agenda = Agenda {
+            actions: Vec::new(),
+            end: start + duration,
+            network_settles: start,
+            stopped: Vec::new(),
+        };
         let draws = Draws::new(self.seed());
         let mut chooser = self.chooser.borrow_mut();
         let most = (duration.0 / INTERVAL.0).max(3);
@@ -218,7 +227,9 @@ impl Cluster<'_> {
         }
         let cluster = &self.start.ready.scenario().cluster;
         let name = format!("random-{number}");
-        for (delay, step) in self.cluster_faults.draw(self.run.view(), cluster, self.run.era(), random, name)
+        let of_network = Draws::new(self.seed()).stream(&format!("network of fault {number}"));
+        let streams = (random, &of_network);
+        for (delay, step) in self.cluster_faults.draw(self.run.view(), cluster, self.run.era(), streams, name)
         {
             agenda.add(now + delay, Action::Step(Box::new(step)));
         }
@@ -316,9 +327,25 @@ impl Cluster<'_> {
             _ => {}
         }
         let words = in_words(&step);
+        let lingers = self.lingering_time(&step);
         if self.perform(|run| run.execute_if_possible(step)) {
+            agenda.network_settles = agenda.network_settles.max(self.time() + lingers);
             agenda.stopped.extend(stops.filter(|node| !agenda.stopped.contains(node)));
             self.log_fault(words.replace('`', ""));
+        }
+    }
+
+    /// Returns for how long after a step a node may not find another. No later step ends that.
+    fn lingering_time(&self, step: &Step) -> Micros {
+        let Description { network, advertise, .. } = &self.start.ready.scenario().cluster;
+        let addresses = network.addresses(advertise);
+        match step {
+            Step::DnsOutage(outage) => outage.span.0 + addresses.negative_cache,
+            Step::Restart(restart) => {
+                let stale = restart.address.as_ref().map(|_| addresses.dns_delay + addresses.cache);
+                stale.max(restart.ready_after.map(|span| span.0)).unwrap_or(Micros::ZERO)
+            }
+            _ => Micros::ZERO,
         }
     }
 

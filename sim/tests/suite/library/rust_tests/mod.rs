@@ -4,6 +4,7 @@ mod admin;
 mod applications;
 mod failures;
 mod kafka;
+mod network;
 mod replays;
 mod steps;
 
