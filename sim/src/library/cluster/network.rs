@@ -249,7 +249,7 @@ impl Cluster<'_> {
     }
 
     /// Makes every lookup of a name fail for a time, while the test goes on. Open connections and cached addresses
-    /// still work.
+    /// still work. A client that is created meanwhile ends at once, so each of its calls fails.
     #[track_caller]
     pub fn dns_outage(&mut self, duration: Duration) {
         self.execute(Step::DnsOutage(DnsOutage { span: span_of(duration) }));

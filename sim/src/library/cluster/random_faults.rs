@@ -120,9 +120,9 @@ impl Cluster<'_> {
     ///
     /// The faults are those of `trial explore` after which Kafka still has every acknowledged record: brokers and
     /// controllers are killed, paused or shut down, brokers return late or at new addresses, links are cut or lose
-    /// packets, DNS fails, and messages are held, delayed or lost. Half of the faults kill or pause an application
-    /// instead, at a moment such as just before its commit. They are more frequent at the start, when the most records
-    /// are in flight.
+    /// packets, and messages are held, delayed or lost. DNS fails only in a test without clients of its own. Half of
+    /// the faults kill or pause an application instead, at a moment such as just before its commit. They are more
+    /// frequent at the start, when the most records are in flight.
     ///
     /// If the test fails, it is called again with fewer of these faults, and the report lists those that it needs.
     ///
@@ -231,7 +231,10 @@ impl Cluster<'_> {
         let streams = (random, &of_network);
         for (delay, step) in self.cluster_faults.draw(self.run.view(), cluster, self.run.era(), streams, name)
         {
-            agenda.add(now + delay, Action::Step(Box::new(step)));
+            // Java's constructor throws during an outage of DNS, but an application's call of `create` cannot.
+            if self.executor.is_none() || !matches!(step, Step::DnsOutage(_)) {
+                agenda.add(now + delay, Action::Step(Box::new(step)));
+            }
         }
     }
 
