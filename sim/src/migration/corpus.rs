@@ -3,10 +3,12 @@
 //! | format | change |
 //! |---|---|
 //! | 2 | steps have only the current keywords, and the applications of `--cluster` always have a key of their own |
+//! | 3 | TCP retransmits across a `cut`, which held the data like a proxy before |
 
-use super::scenario::StoredScenario;
+use super::scenario::{StoredScenario, put_proxies};
 use serde_json::{Value, json};
-use simulator::language::syntax::json::value_of;
+use simulator::language::grammar::step::Step;
+use simulator::language::syntax::json::{from_value, value_of};
 use simulator::language::syntax::source::Source;
 
 /// The key in the cluster's `eras` under which Trial 0.1.1 stored the applications, as JSON text.
@@ -16,13 +18,29 @@ const APPLICATIONS_KEY: &str = "\0applications";
 pub fn to_current(mut content: Value, number: u64) -> Option<Value> {
     if number < 2 {
         move_applications(content.get_mut("search")?)?;
-        for plan in content.get_mut("plans")?.as_array_mut()? {
-            for timed_step in plan.get_mut("steps")?.as_array_mut()? {
-                replace_keywords(timed_step.get_mut(2)?)?;
-            }
-        }
+        change_steps(&mut content, replace_keywords)?;
+    }
+    if number < 3 {
+        change_steps(&mut content, put_proxy)?;
     }
     Some(content)
+}
+
+fn change_steps(content: &mut Value, change: fn(&mut Value) -> Option<()>) -> Option<()> {
+    for plan in content.get_mut("plans")?.as_array_mut()? {
+        for timed_step in plan.get_mut("steps")?.as_array_mut()? {
+            change(timed_step.get_mut(2)?)?;
+        }
+    }
+    Some(())
+}
+
+fn put_proxy(step: &mut Value) -> Option<()> {
+    let mut steps: [Step; 1] = [from_value(&*step).ok()?];
+    if put_proxies(&mut steps) {
+        *step = json!(steps[0]);
+    }
+    Some(())
 }
 
 fn move_applications(search: &mut Value) -> Option<()> {
@@ -62,5 +80,15 @@ mod tests {
         );
         current["search"]["applications"] = json!({ "steps": [] });
         assert_eq!(to_current(old, 1), Some(current));
+    }
+
+    #[test]
+    fn a_cut_gets_a_proxy_up_to_format_2() {
+        let cut = json!({ "cut": { "from": "broker-0", "to": "broker-1" } });
+        let content = json!({ "search": {}, "plans": [{ "steps": [[0, null, cut]] }] });
+        for (number, proxy) in [(1, json!(true)), (2, json!(true)), (3, Value::Null)] {
+            let current = to_current(content.clone(), number).expect("the content is valid");
+            assert_eq!(current["plans"][0]["steps"][0][2]["cut"]["proxy"], proxy, "format {number}");
+        }
     }
 }

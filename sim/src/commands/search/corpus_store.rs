@@ -22,7 +22,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 /// The format version of a corpus file.
-const FORMAT: u64 = 2;
+const FORMAT: u64 = 3;
 
 /// The file name extension. It is not `json`, so that `trial run DIRECTORY` does not read the files as scenarios.
 const EXTENSION: &str = "corpus";

@@ -5,7 +5,8 @@ use super::journal::Journal;
 use crate::harness::backend::{Input, Steps};
 use crate::harness::plan::Setup;
 use crate::input::parse::parse_with_default_format;
-use crate::migration::session::older_scenario_format;
+use crate::input::step_list::parse_list;
+use crate::migration::session::{converted_steps, older_scenario_format};
 use bytes::{Buf, BufMut, Bytes};
 use kafka::ids::BrokerId;
 use kafka::time::{Micros, Time};
@@ -190,6 +191,13 @@ pub(super) fn first_line() -> String {
     format!("{SESSION_MAGIC}{FORMAT} {}\n", env!("CARGO_PKG_VERSION"))
 }
 
+/// Returns a list of steps from a file with this `format`. An invalid list stays as it is, and is rejected again.
+fn posted(json: String, format: u32) -> Steps {
+    let converted = || converted_steps(parse_list(&json).ok()?.scenario.steps.clone(), format);
+    let steps = if format < FORMAT { converted() } else { None };
+    steps.map_or(Steps::Written(json), Steps::Built)
+}
+
 fn checksum(bytes: &[u8]) -> u32 {
     xxh3_64(bytes) as u32
 }
@@ -297,7 +305,7 @@ impl Entry {
                 Entry::Input(Input::Certified { connection: number(&mut body)?, user: text(body)?.into() })
             }
             b'C' => Entry::Input(Input::Closed { connection: number(&mut body)? }),
-            b'P' => Entry::Input(Input::Steps { id: number(&mut body)?, steps: Steps::Written(text(body)?) }),
+            b'P' => Entry::Input(Input::Steps { id: number(&mut body)?, steps: posted(text(body)?, format) }),
             b'R' => Entry::Input(Input::Report { json: text(body)? }),
             b'M' => Entry::Input(Input::MemoryFull(number(&mut body)? != 0)),
             b'B' => Entry::Input(Input::Slipped(Micros(number(&mut body)?))),
@@ -391,4 +399,34 @@ fn take_first_line(bytes: &mut Bytes) -> Option<(u32, String)> {
     let (format, version) =
         std::str::from_utf8(&line).ok()?.strip_prefix(SESSION_MAGIC)?.trim_end().split_once(' ')?;
     Some((format.parse().ok().filter(|format| *format > 0)?, version.to_owned()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cut_that_an_older_session_has_posted_gets_a_proxy() {
+        let read = |json: &str, format| {
+            let mut bytes = Vec::new();
+            let steps = Steps::Written(json.to_owned());
+            Entry::Input(Input::Steps { id: 1, steps }).encode(Time::ZERO, &mut bytes);
+            match Entry::decode(&mut bytes.into(), format) {
+                Ok(Some((_, Entry::Input(Input::Steps { steps, .. })))) => steps.text().into_owned(),
+                _ => panic!("the entry has steps"),
+            }
+        };
+        let cut = r#"[{"cut": {"from": "broker-0", "to": "broker-1"}, "allow_no_effect": true}]"#;
+        for format in 1..=6 {
+            let converted = read(cut, format);
+            assert!(
+                converted.contains(r#""proxy":true"#) && converted.contains("allow_no_effect"),
+                "{converted}"
+            );
+            for unchanged in [r#"[{"kill": "broker-0"}]"#, r#"[{"cut": 5}]"#] {
+                assert_eq!(read(unchanged, format), unchanged);
+            }
+        }
+        assert_eq!(read(cut, FORMAT), cut);
+    }
 }

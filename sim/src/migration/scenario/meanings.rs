@@ -45,17 +45,24 @@ pub(super) fn convert(scenario: &mut Scenario, number: u64) -> Additions {
         }
     }
     if number < 4 {
-        each_step(&mut scenario.steps, &mut |step| {
-            if let Step::Cut(cut) = step
-                && cut.answer.is_none()
-                && !cut.proxy
-            {
-                cut.proxy = true;
-                added.has_proxy = true;
-            }
-        });
+        added.has_proxy = put_proxies(&mut scenario.steps);
     }
     added
+}
+
+/// Gives each `cut` the meaning that it had before format 4. Returns whether that has changed a step.
+pub(in crate::migration) fn put_proxies(steps: &mut [Step]) -> bool {
+    let mut has_changed = false;
+    each_step(steps, &mut |step| {
+        if let Step::Cut(cut) = step
+            && cut.answer.is_none()
+            && !cut.proxy
+        {
+            cut.proxy = true;
+            has_changed = true;
+        }
+    });
+    has_changed
 }
 
 /// Sets `allow_no_effect` in a plan that `trial explore` found before that key existed.

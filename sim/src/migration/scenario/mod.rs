@@ -12,6 +12,8 @@ mod meanings;
 mod remarks;
 mod replacements;
 
+#[cfg(feature = "cli")]
+pub(super) use meanings::put_proxies;
 use replacements::Replacements;
 use simulator::language::grammar::file::Scenario;
 use simulator::language::grammar::parsed::{OnUnmodelled, Parsed, Remarks};

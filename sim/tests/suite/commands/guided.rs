@@ -104,7 +104,7 @@ fn a_corpus_of_another_search_or_a_damaged_one_is_refused_and_kept() {
         (saved.clone(), " --era 2.8", "it has --era 3.9.2, but this search has --era 2.8.2"),
         (saved[..saved.len() / 2].to_owned(), "", "is damaged"),
         (saved.replacen("\"next_trial\":", "\"next_trial\":1", 1), "", "is damaged"),
-        (saved.replacen("\"format\":2", "\"format\":3", 1), "", "has format version 3"),
+        (saved.replacen("\"format\":3", "\"format\":4", 1), "", "has format version 4"),
     ] {
         std::fs::write(&file, &contents).unwrap();
         let output = trial(directory.path(), &format!("explore --guided {arguments}{more}"));

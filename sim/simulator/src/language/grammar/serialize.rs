@@ -8,7 +8,8 @@ use super::condition::records::Reading;
 use super::file::{Broken, Verdict};
 use super::step::{AcksWord, Sentence, StartWord};
 use super::words::{
-    Bandwidth, ByteSize, CpuTime, Destination, Jump, Many, Partition, Setting, Span, Table, WrittenBack,
+    Bandwidth, ByteSize, CpuTime, Destination, Jump, Many, Partition, Setting, Share, Span, Table,
+    WrittenBack,
 };
 use kafka::command::StartAt;
 use serde::ser::{Serialize, Serializer};
@@ -25,7 +26,7 @@ macro_rules! as_printed {
     )*};
 }
 
-as_printed!(Span, Jump, Partition, Destination, WrittenBack, ByteSize, Bandwidth, CpuTime);
+as_printed!(Span, Jump, Partition, Destination, WrittenBack, ByteSize, Bandwidth, CpuTime, Share);
 
 impl Serialize for Setting {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {

@@ -1,6 +1,7 @@
 //! Tests the format versions of scenario files, the migration of older files, and alternative spellings. Also tests
 //! `trial replay` with a randomly generated scenario whose failure has since been fixed.
 
+mod cuts;
 mod short_files;
 
 use serde_json::Value;

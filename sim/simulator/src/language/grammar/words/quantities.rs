@@ -174,12 +174,6 @@ impl fmt::Display for Share {
     }
 }
 
-impl serde::Serialize for Share {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
-
 /// An amount of CPU time in nanoseconds: `"1.3us"`.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct CpuTime(pub u64);
