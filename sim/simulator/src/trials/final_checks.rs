@@ -3,6 +3,7 @@
 
 use super::draft::Draft;
 use super::draw::Random;
+use super::network::concerns_addresses;
 use super::shape::set;
 use super::steps::by;
 use super::workload::produce_as;
@@ -36,7 +37,9 @@ pub(super) fn add(plan: &mut Draft<'_>, random: &Random) {
         plan.unchecked.extend(["consumers-arrive", "group-converges", "consumer-progress", "members-join"]);
     }
     let can_wait = default_of(ConfigKind::Producer, plan.era, "delivery.timeout.ms").is_some();
-    if !random.one_in(4) || !keeps_topics || !can_wait {
+    // A client that has lost a broker is behind only if somebody still writes there.
+    let is_wanted = random.one_in(4) || plan.has_step(concerns_addresses);
+    if !is_wanted || !keeps_topics || !can_wait {
         return;
     }
     plan.liveness.push("writes-succeed".to_owned());

@@ -4,15 +4,16 @@
 //! 1. All faults end. Held messages are released and paused processes resume. Links, disks and CPUs return to normal.
 //! 2. The brokers that are down are restarted. One random broker may be left out.
 //! 3. The cluster gets time to recover. Sessions expire, followers leave and rejoin the ISR, and producers get
-//!    responses or give up.
+//!    responses or give up. TCP retransmits, cached addresses expire, and pending connection attempts end.
 //! 4. The [`LIVENESS`] properties check that the cluster has recovered. A partition is exempt if it has a valid reason
 //!    not to recover: see [`crate::checkers::properties::excuse`].
 
 use super::draw::Draws;
 use super::random_faults::fault::Fault;
-use super::shape::{METADATA_AGE, READER, Shape, node};
+use super::shape::{METADATA_AGE, READER, REQUEST_TIMEOUT, Shape, node};
 use super::steps::{disk, heal_links, includes, restore_link_speed};
-use super::{groups, transactions};
+use super::{groups, network, transactions};
+use crate::language::grammar::cluster::Cluster;
 use crate::language::grammar::step::{Fault as DiskFault, Step};
 use crate::language::grammar::words::{Role, Span};
 use kafka::time::Micros;
@@ -36,7 +37,7 @@ pub fn liveness(shape: &Shape) -> Vec<String> {
 
 /// Returns the final steps of a generated scenario, which heal the faults in `steps` and wait for the cluster to
 /// recover.
-pub fn final_steps(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
+pub fn final_steps(draws: &Draws, cluster: &Cluster, shape: &Shape, steps: &[Step]) -> Vec<Step> {
     let has = |is: fn(&Step) -> bool| steps.iter().any(|step| includes(step, is));
     let mut last = Vec::new();
     if has(|step| matches!(step, Step::Hold(_) | Step::Delay(_) | Step::Drop(_))) {
@@ -70,7 +71,11 @@ pub fn final_steps(draws: &Draws, shape: &Shape, steps: &[Step]) -> Vec<Step> {
     last.extend(shape.producers.iter().map(|(name, _)| Step::restart(node(name))));
     last.extend(groups::heal(shape));
     last.extend(transactions::heal(shape));
-    last.push(Step::RunFor(Span(recovery_time(shape, has(|step| matches!(step, Step::Drop(_)))))));
+    let waits =
+        steps.iter().filter_map(|step| if let Step::RunFor(span) = step { Some(span.0) } else { None });
+    let elapsed = waits.fold(shape.session, |sum, wait| sum + wait);
+    let of_kafka = recovery_time(shape, has(|step| matches!(step, Step::Drop(_))));
+    last.push(Step::RunFor(Span(network::aftermath(cluster, steps.iter(), elapsed) + of_kafka)));
     last
 }
 
@@ -84,10 +89,6 @@ fn core(draws: &Draws, shape: &Shape) -> Vec<Role> {
     }
     brokers
 }
-
-/// The default of the brokers' `request.timeout.ms`, and the longest value that a generated scenario uses. The
-/// controller waits this long for a response if its request is lost but the connection stays open.
-const REQUEST_TIMEOUT: Micros = Micros::from_millis(30_000);
 
 /// Returns how long the cluster gets to recover at the end of a generated scenario: twice its longest timeout, plus a
 /// margin. `lost` says that the scenario drops messages, which adds one request timeout to the margin.

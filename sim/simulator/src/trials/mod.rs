@@ -35,6 +35,7 @@ pub mod guided;
 pub mod heal;
 pub mod line;
 pub mod log_life;
+mod network;
 mod overload;
 mod question;
 pub mod random_faults;

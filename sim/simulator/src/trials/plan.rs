@@ -25,8 +25,8 @@ use super::shape::{Shape, millis};
 use super::steps::PATIENCE;
 use super::workload::{Planned, workload};
 use super::{
-    controllers, episodes, extras, final_checks, heal, log_life, overload, own_applications, quorum, share,
-    transactions, transforms,
+    controllers, episodes, extras, final_checks, heal, log_life, network, overload, own_applications, quorum,
+    share, transactions, transforms,
 };
 use crate::language::grammar::cluster::Cluster;
 use crate::language::grammar::file::{EventOrder, Scenario, Verdict};
@@ -91,8 +91,9 @@ pub fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape) {
     if quorum::has_quorum(&cluster, era) {
         quorum::adapt_steps(&mut steps, era);
     }
+    network::vary_cuts(steps.iter_mut(), &draws.stream("cuts"));
     let mut heals_at = steps.len();
-    let mut last = heal::final_steps(&draws, &shape, &steps);
+    let mut last = heal::final_steps(&draws, &cluster, &shape, &steps);
     // The last of these steps is the wait for recovery.
     last.splice(last.len() - 1..last.len() - 1, cleanup);
     steps.extend(repairs.into_iter().chain(last).chain(base.rest(&cluster, era)));
@@ -177,6 +178,7 @@ fn add_optional_parts(plan: &mut Draft<'_>, draws: &Draws, question: &Question) 
     if plan.has_quorum() {
         controllers::add(plan, &draws.stream("controllers"), question.base.cluster.is_some());
     }
+    network::add(plan, &draws.stream("packets and addresses"), question.base.cluster.is_some());
     let random = &draws.stream(plan.profile.name());
     match plan.profile {
         Profile::Log => log_life::add(plan, random),

@@ -109,7 +109,9 @@ impl Question {
         let own = self.base.cluster.as_ref().map(|own| quorum::has_quorum(&own.cluster, &self.era));
         let has_quorum = own.unwrap_or(!self.era.has_zookeeper() || profile == Profile::Quorum);
         let of_controllers = profile.controller_kinds().into_iter().filter(|_| has_quorum);
-        let weighted = profile.kinds().into_iter().chain(of_controllers).map(|(kind, _)| kind);
+        let of_network = profile.network_kinds(self.base.cluster.is_some());
+        let weighted =
+            profile.kinds().into_iter().chain(of_controllers).chain(of_network).map(|(kind, _)| kind);
         weighted.chain(profile.exclusive_kinds()).collect()
     }
 

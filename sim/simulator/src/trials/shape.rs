@@ -110,6 +110,10 @@ pub const CONSUMER: &str = "consumer-2";
 /// of a stale leader finds the new leader.
 pub const METADATA_AGE: Micros = Micros::from_millis(10_000);
 
+/// The default of the brokers' `request.timeout.ms`, and the longest value that a generated scenario uses. The
+/// controller waits this long for a response if its request is lost but the connection stays open.
+pub(super) const REQUEST_TIMEOUT: Micros = Micros::from_millis(30_000);
+
 /// Returns the node name of the broker with this id, such as `broker-0`.
 pub fn broker(id: u32) -> String {
     format!("broker-{id}")

@@ -228,7 +228,7 @@ pub fn less_in_force(plan: &Scenario) -> Vec<Scenario> {
 
 /// Returns copies of a scenario that each lack one of these optional parts:
 ///
-/// - the network options, or the disk options;
+/// - the network options, the advertised hosts, or the disk options;
 /// - the Kafka releases set for individual nodes;
 /// - overrides of release-dependent Kafka behaviours (rules);
 /// - the choice of the node that is the controller;
@@ -244,6 +244,13 @@ pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
     with(&|plan| plan.cluster.network.bandwidth = None);
     with(&|plan| plan.cluster.network.jitter = None);
     with(&|plan| plan.cluster.network.latency = None);
+    with(&|plan| plan.cluster.network.vacant = None);
+    with(&|plan| plan.cluster.network.dns.cache = None);
+    with(&|plan| plan.cluster.network.dns.negative = None);
+    with(&|plan| plan.cluster.network.dns.delay = None);
+    with(&|plan| plan.cluster.advertise.clients = None);
+    with(&|plan| plan.cluster.advertise.brokers = None);
+    with(&|plan| plan.cluster.advertise.controllers = None);
     with(&|plan| plan.cluster.disks = Disks::default());
     with(&|plan| plan.cluster.disks.flush = None);
     with(&|plan| plan.cluster.controller_at = None);

@@ -3,6 +3,7 @@
 
 use super::bench::Bench;
 use super::edits::in_sequence;
+use super::network;
 use simulator::causes::executor::Executor;
 use simulator::language::grammar::file::Scenario;
 use simulator::language::grammar::step::{Machines, Messages, Step, SurvivesWord, When};
@@ -64,6 +65,7 @@ pub fn plainer(plan: &Scenario) -> Vec<Scenario> {
         candidates.push(plan);
     };
     for (index, step) in plan.steps.iter().enumerate() {
+        network::plainer(step).into_iter().for_each(|plain| replaced(index, vec![plain]));
         match step {
             Step::When(when) => {
                 replaced(index, when.steps.clone());

@@ -8,7 +8,8 @@ use simulator::trials::random_faults::table::FaultKind;
 fn every_fault_kind_is_used_by_a_profile() {
     for kind in FaultKind::all() {
         let has_it = |profile: Profile| {
-            let weighted = [profile.kinds(), profile.controller_kinds()].concat();
+            let weighted =
+                [profile.kinds(), profile.controller_kinds(), profile.network_kinds(false)].concat();
             weighted.iter().any(|(own, _)| *own == kind) || profile.exclusive_kinds().any(|own| own == kind)
         };
         assert!(Profile::ALL.into_iter().any(has_it), "{kind:?}");

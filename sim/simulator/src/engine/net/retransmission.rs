@@ -12,7 +12,7 @@ use kafka::time::{Micros, Time};
 const SHORTEST_TIMEOUT: Micros = Micros::from_millis(208);
 
 /// `TCP_RTO_MAX`, and the second by which such a long timer is late.
-const LONGEST_TIMEOUT: Micros = Micros::from_millis(121_000);
+pub const LONGEST_TIMEOUT: Micros = Micros::from_millis(121_000);
 
 /// The first timer that expires this long after the first transmission ends the connection (`tcp_retries2`).
 const LIMIT_OF_OPEN_SOCKET: Micros = Micros::from_millis(924_600);

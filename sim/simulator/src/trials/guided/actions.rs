@@ -11,7 +11,6 @@ use crate::language::grammar::words::Role;
 use crate::trials::budget::{Budget, damaged};
 use crate::trials::draw::{Draws, Random};
 use crate::trials::episodes::Script;
-use crate::trials::quorum;
 use crate::trials::random_faults::builder::{About, FaultBuilder};
 use crate::trials::random_faults::fault::Fault;
 use crate::trials::random_faults::table::FaultKind;
@@ -21,6 +20,7 @@ use crate::trials::steps::{
     when, when_after,
 };
 use crate::trials::workload::Planned;
+use crate::trials::{network, quorum};
 use kafka::collections::SharedSort;
 use kafka::ids::{NodeId, TopicPartition};
 use kafka::messages::ApiKey;
@@ -71,7 +71,8 @@ impl Run<'_> {
                 Action::Wait => Some(Vec::new()),
                 Action::PastReturns => self.past_returns(random),
             };
-            if let Some(steps) = steps {
+            if let Some(mut steps) = steps {
+                network::vary_cuts(steps.iter_mut().map(|(_, step)| step), &random.fork());
                 let has_own_timing = matches!(action, Action::SeekToEnd | Action::PastReturns);
                 let length = steps.iter().map(|(after, _)| *after).max().unwrap_or_default();
                 self.start(self.adapted(steps), !has_own_timing && random.in_ten(7));
@@ -263,7 +264,8 @@ impl Run<'_> {
     fn fault(&mut self, kinds: &[(FaultKind, u32)], random: &Random, partition: usize) -> Steps {
         let kind = random.weighed(kinds);
         let about = About { focus: Some(partition), victim: None };
-        let controllers = self.controller_names();
+        let has_quorum = !self.world().nodes.has_zookeeper();
+        let controllers = if has_quorum { self.controller_names() } else { Vec::new() };
         let mut budget = self.budget();
         let root = self.root;
         let mut builder = FaultBuilder::new(&root.shape, random, self.new_name(), about, &mut budget);

@@ -115,7 +115,7 @@ impl Root {
             script_length,
             script_faults,
             ending,
-            faults: profile.general_kinds(),
+            faults: [profile.general_kinds(), profile.network_kinds(base.cluster.is_some())].concat(),
             controller_faults,
             may_exceed_guarantee,
             is_generated: base.cluster.is_none(),

@@ -14,6 +14,7 @@ use crate::runner::RunResult;
 use crate::runner::stepper::Stepper;
 use crate::simulation::World;
 use crate::trials::draw::Random;
+use crate::trials::network;
 use crate::trials::question::Question;
 use crate::trials::random_faults::table::FaultKind;
 use crate::trials::shape::node;
@@ -308,7 +309,10 @@ impl<'a> Run<'a> {
     pub fn finish(&mut self, may_stop_early: bool) -> RunResult {
         let (ending, length) = timed(&self.root.ending);
         let has_dropped = self.done.iter().any(|timed| matches!(*timed.step, Step::Drop(_)));
-        let end = self.now() + length + if has_dropped { REQUEST_TIMEOUT } else { Micros::ZERO };
+        let chosen = self.done.iter().filter(|timed| timed.chosen_at.is_some()).map(|timed| &*timed.step);
+        let cluster = &self.root.validated.scenario().cluster;
+        let aftermath = network::aftermath(cluster, chosen, self.now().since(Time::ZERO));
+        let end = self.now() + length + aftermath + if has_dropped { REQUEST_TIMEOUT } else { Micros::ZERO };
         // With the long timeouts of a user's cluster, the full wait could reach the limit on virtual time.
         let end = end.min(Time::ZERO + PATIENCE.time - CHECK_INTERVAL);
         if !self.has_failed() {

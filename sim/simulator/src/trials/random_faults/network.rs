@@ -2,10 +2,10 @@
 
 use super::builder::FaultBuilder;
 use super::fault::Fault;
-use crate::language::grammar::step::Messages;
-use crate::language::grammar::words::{Many, Role};
+use crate::language::grammar::step::{Cut, ListenerWord, Messages, SlowLink, Step};
+use crate::language::grammar::words::{Many, Role, Share};
 use crate::trials::shape::{READER, broker_role, control_plane, node};
-use crate::trials::steps::slow_link;
+use crate::trials::steps::{heal_links, slow_link};
 
 /// Holds or delays requests between the ZooKeeper controller and brokers, or their responses.
 pub(super) fn hold_control(fault: &mut FaultBuilder<'_>) {
@@ -144,6 +144,34 @@ pub(super) fn slow_down(fault: &mut FaultBuilder<'_>) {
         link.to = Many(vec![control_plane()]);
     }
     fault.inject(Fault::slow_down(link), fault.lasts());
+}
+
+/// Lets the links between a broker and another broker, the control plane or the clients lose a share of their packets.
+pub(super) fn lose_packets(fault: &mut FaultBuilder<'_>) {
+    let random = fault.random;
+    let (broker, other) = fault.pair();
+    let others = random.of(&[vec![other], vec![control_plane()], clients(fault)]);
+    let link =
+        SlowLink { latency: None, one_way: random.one_in(3), ..slow_link(vec![broker], others, 0, None) };
+    let with_loss = |per_million| Step::SlowLink(SlowLink { loss: Some(Share(per_million)), ..link.clone() });
+    fault.inject(Fault::new(with_loss(random.of(&[20_000, 200_000, 500_000])), with_loss(0)), fault.lasts());
+}
+
+/// Blocks the new and the open connections to one listener, while those in the opposite direction work.
+pub(super) fn block_listener(fault: &mut FaultBuilder<'_>) {
+    let id = fault.replica();
+    let others = fault.shape.brokers_besides(&[id]).into_iter().map(broker_role).collect();
+    let (from, to, listener) = fault.random.of(&[
+        (clients(fault), broker_role(id), ListenerWord::Clients),
+        (others, broker_role(id), ListenerWord::Brokers),
+        (vec![broker_role(id)], control_plane(), ListenerWord::Controllers),
+    ]);
+    let cut = Cut { listener: Some(listener), ..Cut::between(Many(from.clone()), Many(vec![to.clone()])) };
+    fault.inject(Fault::new(Step::Cut(cut), heal_links(from, vec![to])), fault.away());
+}
+
+fn clients(fault: &FaultBuilder<'_>) -> Vec<Role> {
+    fault.shape.clients().iter().map(|name| node(name)).collect()
 }
 
 pub(super) fn reset(fault: &mut FaultBuilder<'_>) {

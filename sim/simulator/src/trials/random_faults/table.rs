@@ -1,9 +1,9 @@
 //! The table of all kinds of fault.
 
 use super::builder::FaultBuilder;
-use super::{applications, brokers, controllers, network};
+use super::{addresses, applications, brokers, controllers, network};
 use crate::trials::profile::Profile;
-use Source::{Any, Group, Only, Quorum};
+use Source::{Addresses, Any, Group, Links, Only, Quorum};
 
 /// A group of fault kinds with a similar effect, such as delaying messages. Generated scenarios combine faults of
 /// different groups.
@@ -32,6 +32,10 @@ enum Source {
     Group(Weights, Generator),
     /// The fault needs KRaft controllers. A plan chooses these faults separately from the others.
     Quorum(Weights, Generator),
+    /// Any cluster will do, but a plan chooses these faults of links separately from the others.
+    Links(Weights, Generator),
+    /// Like [`Source::Links`], but only for a generated cluster: the user's may have fixed addresses.
+    Addresses(Weights, Generator),
     /// The fault needs the settings of one profile, whose module generates it.
     Only(Profile),
 }
@@ -158,6 +162,22 @@ fault_kinds! {
         Quorum([4, 0, 3, 3, 0, 0, 5, 0, 3, 3, 3], controllers::hold_from_broker),
     /// Messages between KRaft controllers are held back.
     LateInQuorum "late-in-quorum" Late Quorum([2, 0, 2, 2, 0, 0, 4, 0, 2, 2, 2], controllers::hold_from_voter),
+    /// Links lose a share of their packets.
+    PacketLoss "packet-loss" Late Links([0, 0, 4, 3, 3, 3, 3, 3, 0, 0, 3], network::lose_packets),
+    /// One listener of a server is blocked.
+    BlockedListener "blocked-listener" Late Links([0, 0, 4, 3, 3, 3, 3, 3, 0, 0, 3], network::block_listener),
+    /// A broker or a KRaft controller returns at a new address.
+    NewAddress "new-address" Change Addresses([0, 0, 2, 2, 2, 2, 4, 2, 0, 0, 2], addresses::move_one),
+    /// All brokers return at new addresses, one after another.
+    RollWithNewAddresses "roll-with-new-addresses" Change
+        Addresses([0, 0, 3, 3, 2, 3, 2, 2, 0, 0, 2], addresses::roll),
+    /// A broker returns at the former address of another.
+    ReusedAddress "reused-address" Change Addresses([0, 0, 1, 1, 1, 1, 1, 1, 0, 0, 1], addresses::reuse),
+    /// A broker advertises `localhost` to clients for a while.
+    WrongListener "wrong-listener" Other
+        Addresses([0, 0, 1, 1, 1, 1, 1, 1, 0, 0, 1], addresses::advertise_localhost),
+    /// Lookups of names fail for a while, and a broker restarts.
+    DnsOutage "dns-outage" Other Addresses([0, 0, 1, 1, 1, 1, 1, 1, 0, 0, 1], addresses::stop_dns),
     /// All wall clocks jump forwards, so that records become older.
     Age "age" Other Only(Profile::Log),
     /// A consumer falls behind, so that records may be deleted before it reads them.
@@ -197,7 +217,11 @@ impl FaultBuilder<'_> {
         match TABLE[kind as usize].source {
             Group(..) if self.shape.members.is_empty() => {}
             Quorum(..) if self.controllers.is_empty() => {}
-            Any(_, generate) | Group(_, generate) | Quorum(_, generate) => generate(self),
+            Any(_, generate)
+            | Group(_, generate)
+            | Quorum(_, generate)
+            | Links(_, generate)
+            | Addresses(_, generate) => generate(self),
             Only(profile) => unreachable!("the module of the profile `{profile}` generates {kind:?}"),
         }
     }
@@ -208,7 +232,7 @@ impl Profile {
     pub fn kinds(self) -> Vec<(FaultKind, u32)> {
         self.weighted(|source| match source {
             Any(weights, _) | Group(weights, _) => Some(*weights),
-            Quorum(..) | Only(_) => None,
+            Quorum(..) | Links(..) | Addresses(..) | Only(_) => None,
         })
     }
 
@@ -217,7 +241,16 @@ impl Profile {
         self.weighted(|source| if let Quorum(weights, _) = source { Some(*weights) } else { None })
     }
 
-    fn weighted(self, weights: fn(&Source) -> Option<Weights>) -> Vec<(FaultKind, u32)> {
+    /// Returns the profile's faults of packets, listeners and addresses, with their weights.
+    pub fn network_kinds(self, has_own_cluster: bool) -> Vec<(FaultKind, u32)> {
+        self.weighted(|source| match source {
+            Links(weights, _) => Some(*weights),
+            Addresses(weights, _) if !has_own_cluster => Some(*weights),
+            _ => None,
+        })
+    }
+
+    fn weighted(self, weights: impl Fn(&Source) -> Option<Weights>) -> Vec<(FaultKind, u32)> {
         let kinds = TABLE.iter().filter_map(|row| Some((row.kind, weights(&row.source)?[self as usize])));
         kinds.filter(|(_, weight)| *weight > 0).collect()
     }
