@@ -1,5 +1,6 @@
-//! Whether the KRaft metadata quorum can commit records, judged from the processes that run and the links that are cut.
+//! Whether the KRaft metadata quorum can commit records, judged from the processes that run and who reaches whom.
 
+use super::ways::Way;
 use crate::base::nodes::{Nodes, Status};
 use crate::engine::net::Network;
 use kafka::ids::{DirectoryId, NodeId};
@@ -29,16 +30,27 @@ impl QuorumState {
         };
         let available: Vec<NodeId> = voters.iter().filter(can_vote).map(|(node, _)| *node).collect();
         let (total, majority) = (voters.len(), voters.len() / 2 + 1);
-        let reaches_majority =
-            |from: NodeId| available.iter().filter(|to| !is_cut(network, from, **to)).count() >= majority;
+        // The voters fetch from the leader, so their ways to it decide whether it can commit.
+        let reaches_majority = |leader: NodeId| {
+            let reaches =
+                |voter: &&NodeId| Way::to_controller(**voter, leader).obstacle(network, nodes.now).is_none();
+            available.iter().filter(reaches).count() >= majority
+        };
         let active = nodes.active_controller().map(|(node, _)| node);
         let works = |node: &NodeId| nodes.slot(*node).status == Status::Up && reaches_majority(*node);
         Some(match active.filter(works) {
             Some(node) => QuorumState::Working(node),
             None if available.iter().any(works) => QuorumState::Electing,
-            None if available.len() >= majority => QuorumState::NoMajority(format!(
-                "the network is cut, and no {majority} of {total} voters are connected"
-            )),
+            None if available.len() >= majority => {
+                let mut ways = available
+                    .iter()
+                    .flat_map(|from| available.iter().map(move |to| Way::to_controller(*from, *to)));
+                let in_words = |way: Way| {
+                    Some(way.obstacle_in_words(way.obstacle_besides_cut(network, nodes.now)?, nodes))
+                };
+                let why = ways.find_map(in_words).unwrap_or_else(|| "the network is cut".to_owned());
+                QuorumState::NoMajority(format!("{why}, and no {majority} of {total} voters are connected"))
+            }
             None => {
                 let count = available.len();
                 QuorumState::NoMajority(format!("it needs {majority} of {total} voters, and has {count}"))

@@ -13,3 +13,4 @@ pub mod observation;
 pub mod outages;
 pub mod unmet_steps;
 pub mod waits;
+pub mod ways;

@@ -7,7 +7,8 @@
 //! 2. ZooKeeper or the active KRaft controller still has the session of a broker that is down, paused or disconnected
 //!    from it;
 //! 3. a leader's ISR contains a follower that has stopped fetching and will be removed;
-//! 4. a group has a member whose consumer is gone, or is rebalancing.
+//! 4. a group has a member whose consumer is gone, or is rebalancing;
+//! 5. TCP has yet to retransmit a message over a link that works again.
 //!
 //! Offset commits do not count as changes, because groups commit all the time.
 
@@ -16,7 +17,9 @@ use super::watch::Watch;
 use crate::base::groups::GroupView;
 use crate::base::nodes::{Process, Status};
 use crate::engine::kernel::changes::LooksAt;
+use crate::engine::packet::Packet;
 use crate::history::majority::{QuorumState, is_cut};
+use crate::history::ways::{Backoff, Way};
 use crate::simulation::World;
 use kafka::broker::replica::view::Role as ReplicaRole;
 use kafka::group::OFFSETS_TOPIC;
@@ -92,7 +95,21 @@ impl Watch<'_> {
             }
         };
         let missing_broker = self.missing_broker(keeper).map(|broker| broker + &remark);
-        missing_broker.or_else(|| self.silent_follower()).or_else(|| self.missing_member())
+        missing_broker
+            .or_else(|| self.silent_follower())
+            .or_else(|| self.missing_member())
+            .or_else(|| self.retransmission())
+    }
+
+    /// Describes a message that waits for TCP's timer, if one does. It may be on a socket that is already closed.
+    fn retransmission(&self) -> Option<String> {
+        let (nodes, network) = (&self.world.nodes, &self.world.kernel.network);
+        network.connections.all().find_map(|connection| {
+            let backoff = Backoff::of(connection, network, nodes)?;
+            let mut waiting = connection.lanes.iter().flat_map(|lane| &lane.backlog);
+            let has_message = waiting.any(|parked| !matches!(parked.packet, Packet::Close));
+            has_message.then(|| Way::of(connection, network).backoff_in_words(backoff, nodes))
+        })
     }
 
     /// Describes a broker that has failed but is still registered, if any. `keeper` is the node that expires the
@@ -104,7 +121,10 @@ impl Watch<'_> {
                 Status::Down => "down",
                 Status::Paused => "paused",
                 Status::Up if keeper.is_some_and(|keeper| is_cut(network, node, keeper)) => "cut off",
-                Status::Up => return None,
+                Status::Up => {
+                    Way::to_controller(node, keeper?).obstacle(network, nodes.now)?;
+                    "unable to renew its session"
+                }
             };
             let name = nodes.name(node);
             ClusterView(self.world)

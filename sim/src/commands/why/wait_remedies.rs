@@ -1,12 +1,13 @@
 //! The changes that should shorten a part of a wait, and what each risks.
 
+use kafka::endpoint::Listener;
 use kafka::ids::NodeId;
 use kafka::time::Micros;
 use simulator::base::nodes::{Nodes, Process};
 use simulator::causes::scenario_causes::adjustment::Adjustment;
 use simulator::history::waits::{CauseKind, Setting, Wait, WaitPart};
 use simulator::language::grammar::condition::Condition;
-use simulator::language::grammar::step::{RunUntil, Shutdown, Step};
+use simulator::language::grammar::step::{HostWord, ListenerWord, RollingRestart, RunUntil, Shutdown, Step};
 use simulator::language::grammar::words::{Many, Role, Span};
 use simulator::story::duration::brief;
 
@@ -15,6 +16,9 @@ const TIME_TO_CLOSE: Span = Span(Micros::from_millis(200));
 
 /// A setting is changed for each client that has it by name, up to this many. Beyond that, it is changed for all nodes.
 const MOST_OWNERS: usize = 3;
+
+/// The value of `networkaddress.cache.ttl` that is tried for a cached address.
+const SHORT_DNS_CACHE: Span = Span(Micros::from_millis(1_000));
 
 /// A change to try.
 pub struct Proposal {
@@ -89,7 +93,7 @@ fn cost(setting: &str, value: &str) -> Option<String> {
             format!("a member that works for {time} between two polls then leaves its group")
         }
         "transaction.timeout.ms" => format!("any transaction that takes {time} is then aborted"),
-        "request.timeout.ms" => {
+        "request.timeout.ms" | "replica.socket.timeout.ms" => {
             format!("a request that a busy broker answers after {time} is then sent again")
         }
         "group.initial.rebalance.delay.ms" => {
@@ -142,6 +146,50 @@ pub fn of_step(index: usize, step: &Step, part: &WaitPart, nodes: &Nodes) -> Opt
             Some(Proposal { adjustments: vec![in_its_place(vec![shutdown])], otherwise, cost: None })
         }
         _ => None,
+    }
+}
+
+/// Returns a roll that waits until clients reach each broker, if a part is about a broker that is not ready.
+pub fn of_roll(index: usize, step: &Step, part: &WaitPart) -> Option<Proposal> {
+    let Step::RollingRestart(roll) = step else { return None };
+    let ready_after = roll.ready_after.filter(|_| part.kind == CauseKind::NotReady)?;
+    if roll.wait.is_some_and(|wait| wait.0 >= ready_after.0) {
+        return None;
+    }
+    let slower = Step::RollingRestart(RollingRestart { wait: Some(ready_after), ..roll.clone() });
+    let adjustments = vec![Adjustment::InPlaceOf { index, old: step.clone(), new: vec![slower] }];
+    Some(Proposal {
+        adjustments,
+        otherwise: None,
+        cost: Some(format!("the roll then waits {ready_after} for each broker")),
+    })
+}
+
+/// Returns the changes of advertised hosts and of DNS that should avoid a part.
+pub fn of_addresses(part: &WaitPart) -> Vec<Proposal> {
+    let listener = match part.listener {
+        None => return Vec::new(),
+        Some(Listener::Clients) => ListenerWord::Clients,
+        Some(Listener::Brokers) => ListenerWord::Brokers,
+        Some(Listener::Controllers) => ListenerWord::Controllers,
+    };
+    let proposal = |adjustment, cost: Option<&str>| Proposal {
+        adjustments: vec![adjustment],
+        otherwise: None,
+        cost: cost.map(str::to_owned),
+    };
+    let stable = proposal(
+        Adjustment::Advertise(listener, HostWord::Stable),
+        Some("each server then needs a load balancer or a Service of its own"),
+    );
+    match part.kind {
+        CauseKind::CachedAddress | CauseKind::WrongBroker => {
+            let cost = "that is networkaddress.cache.ttl of each JVM, which then asks DNS more often";
+            vec![proposal(Adjustment::DnsCache(SHORT_DNS_CACHE), Some(cost)), stable]
+        }
+        CauseKind::VacantAddress | CauseKind::DnsOutage => vec![stable],
+        CauseKind::WrongListener => vec![proposal(Adjustment::Advertise(listener, HostWord::Name), None)],
+        _ => Vec::new(),
     }
 }
 

@@ -78,10 +78,11 @@ pub fn explain<C: Executor>(
         let step = part.intervention.as_ref().and_then(step_of);
         let of_part = [
             step.and_then(|(index, step)| wait_remedies::of_step(index, step, part, nodes)),
+            step.and_then(|(index, step)| wait_remedies::of_roll(index, step, part)),
             wait_remedies::of_successor(part, nodes),
             part.setting.as_ref().and_then(|setting| wait_remedies::of_setting(setting, &wait, nodes)),
         ];
-        for proposal in of_part.into_iter().flatten() {
+        for proposal in of_part.into_iter().flatten().chain(wait_remedies::of_addresses(part)) {
             if proposals.iter().all(|known| known.adjustments != proposal.adjustments) {
                 proposals.push(proposal);
             }

@@ -307,6 +307,10 @@ pub(crate) fn adjustments_in_words(adjustments: &[Adjustment], subject: Option<&
             }
             Adjustment::AnotherReplica(topic) => parts.push(format!("with one more replica of {topic}")),
             Adjustment::OneRelease => parts.push("without `cluster.eras`".to_owned()),
+            Adjustment::Advertise(listener, host) => {
+                parts.push(format!("with `\"advertise\": {{\"{listener}\": {}}}`", serde_json::json!(host)));
+            }
+            Adjustment::DnsCache(span) => parts.push(format!("with `\"dns\": {{\"cache\": \"{span}\"}}`")),
         }
     }
     if !options.is_empty() {

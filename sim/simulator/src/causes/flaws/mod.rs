@@ -29,6 +29,7 @@ mod replication {
     pub mod unflushed_truncation;
     pub mod unheard_answer;
     pub mod unordered_swap;
+    pub mod wrong_broker;
 }
 
 mod quorum {
@@ -197,6 +198,7 @@ flaws! {
     quorum::former_directory,
     quorum::removed_leader,
     transactions::last_epoch,
+    replication::wrong_broker,
 }
 
 impl Known {

@@ -3,8 +3,8 @@
 use crate::causes::case::Case;
 use crate::causes::prevention::{replace_steps, without_steps};
 use crate::language::check::given::Given;
-use crate::language::grammar::step::{AfterExceptionWord, Application, Step};
-use crate::language::grammar::words::Table;
+use crate::language::grammar::step::{AfterExceptionWord, Application, HostWord, ListenerWord, Step};
+use crate::language::grammar::words::{Span, Table};
 
 /// One change to a scenario.
 #[derive(Clone, PartialEq, Debug)]
@@ -25,6 +25,10 @@ pub enum Adjustment {
     AnotherReplica(String),
     /// All nodes run the release of the cluster.
     OneRelease,
+    /// All servers advertise this kind of host on a listener, throughout the run.
+    Advertise(ListenerWord, HostWord),
+    /// Processes keep the addresses of a name for this long.
+    DnsCache(Span),
 }
 
 impl Adjustment {
@@ -60,9 +64,24 @@ pub fn with_settings_apart(case: &Case, adjustments: &[Adjustment]) -> Option<(C
             Adjustment::AfterException(handling) => handle_exceptions(&mut case, *handling),
             Adjustment::AnotherReplica(topic) => add_replica(&mut case, topic)?,
             Adjustment::OneRelease => case.plan.cluster.eras = Table::default(),
+            Adjustment::Advertise(listener, host) => advertise(&mut case, *listener, *host),
+            Adjustment::DnsCache(span) => case.plan.cluster.network.dns.cache = Some(*span),
         }
     }
     Some((case, settings))
+}
+
+fn advertise(case: &mut Case, listener: ListenerWord, host: HostWord) {
+    let hosts = &mut case.plan.cluster.advertise;
+    *match listener {
+        ListenerWord::Clients => &mut hosts.clients,
+        ListenerWord::Brokers => &mut hosts.brokers,
+        ListenerWord::Controllers => &mut hosts.controllers,
+    } = Some(host);
+    case.plan.steps = replace_steps(&case.plan.steps, &mut |step| match step.bare() {
+        Step::Advertise(own) if own.listener == listener => Vec::new(),
+        _ => vec![step.clone()],
+    });
 }
 
 fn remove_own_assignors(case: &mut Case) {

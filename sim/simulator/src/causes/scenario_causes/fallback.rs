@@ -26,6 +26,9 @@ use kafka::time::Micros;
 /// request timeout.
 const RECOVERY: Span = Span(Micros::from_millis(120_000));
 
+/// The time for a recovery that needs a retransmission of TCP, the end of a connection attempt, or a rebootstrap.
+const LONG_RECOVERY: Span = Span(Micros::from_millis(360_000));
+
 /// The search for the cause of one failure by trial.
 pub struct Fallback<'a> {
     pub run: &'a FailingRun<'a>,
@@ -96,7 +99,19 @@ impl Fallback<'_> {
     /// Finds out whether the cluster recovers from a failure of liveness if it gets more time, or if the faults that
     /// are still in force at the end of the run are ended.
     pub fn by_missing_recovery(&self) -> Option<ScenarioCause> {
-        let waits = Adjustment::FinalStep(Step::RunFor(RECOVERY));
+        let waits_for_network = |step: &Step| match step {
+            Step::Cut(cut) => !cut.proxy,
+            Step::Restart(restart) => restart.address.is_some(),
+            Step::RollingRestart(roll) => roll.address.is_some(),
+            _ => matches!(step, Step::PowerOff(_) | Step::DnsOutage(_) | Step::Advertise(_)),
+        };
+        let may_need_longer = all_steps(&self.run.case.plan.steps).iter().any(waits_for_network);
+        self.by_recovery_within(RECOVERY)
+            .or_else(|| self.by_recovery_within(may_need_longer.then_some(LONG_RECOVERY)?))
+    }
+
+    fn by_recovery_within(&self, span: Span) -> Option<ScenarioCause> {
+        let waits = Adjustment::FinalStep(Step::RunFor(span));
         let explanation = "The scenario ends before the cluster has recovered.".to_owned();
         let too_short = Suspect::new(explanation, vec![vec![waits.clone()]]);
         if let Some(cause) = too_short.test(self.run, self.failure, self.reruns) {

@@ -1,8 +1,8 @@
 //! Finds the causes of a failure that lie in the scenario and not in a flaw of Kafka: a setting, a default, the
 //! behaviour of an application, or a step of an operator.
 //!
-//! 1. [`losses`], [`producers`], [`consumers`] and [`damage`] know what Kafka permits by design. They examine the
-//!    failing run, and return suspects (`suspect`): an explanation, and changes that should prevent the failure.
+//! 1. [`losses`], [`producers`], [`consumers`], [`damage`] and [`listeners`] know what Kafka permits by design. They
+//!    examine the failing run, and return suspects (`suspect`): an explanation, and changes that should prevent it.
 //! 2. The scenario is rerun with each of these changes ([`adjustment`]). A suspect is a cause only if one of them
 //!    prevents the failure.
 //! 3. [`fallback`] tries changes without knowing why they might help, if no other cause has been found.
@@ -12,6 +12,7 @@ mod consumers;
 mod damage;
 pub mod defaults;
 pub(super) mod fallback;
+mod listeners;
 mod losses;
 mod producers;
 mod suspect;
@@ -22,10 +23,11 @@ use super::failing_run::FailingRun;
 use super::failure::Failure;
 use super::harm::Harm;
 use super::rerun::Reruns;
+use crate::base::damage::Damage;
 
 /// Returns the settings, applications and steps with which Kafka permits `failure` by design.
 pub fn by_design(run: &FailingRun<'_>, failure: &Failure, reruns: Reruns<'_>) -> Vec<ScenarioCause> {
-    let suspects = match failure {
+    let mut suspects = match failure {
         Failure::Loses(loss) => losses::suspects(run, *loss),
         Failure::Violates(property) => {
             let mut suspects = producers::suspects(run, property);
@@ -37,5 +39,17 @@ pub fn by_design(run: &FailingRun<'_>, failure: &Failure, reruns: Reruns<'_>) ->
                 .map_or_else(Vec::new, |damage| damage::suspects(run, damage))
         }
     };
+    // A node that cannot connect makes no progress, which is no reason for a loss or for a wrong record.
+    let lacks_progress = match failure {
+        Failure::Violates(_) => failure.is_of_liveness(),
+        Failure::Damage(damage) => {
+            matches!(damage, Damage::FailedSends | Damage::Unanswered | Damage::NoProgress)
+        }
+        Failure::Expects(_) | Failure::NotReached(_) => true,
+        Failure::Loses(_) => false,
+    };
+    if lacks_progress {
+        suspects.splice(..0, listeners::suspects(run));
+    }
     suspects.into_iter().filter_map(|suspect| suspect.test(run, failure, reruns)).collect()
 }

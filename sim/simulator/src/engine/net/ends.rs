@@ -98,6 +98,10 @@ impl Network {
     fn send_syn(&mut self, scheduler: &mut Scheduler, id: ConnectionId, address: Option<Address>, at: Time) {
         let connection = self.connections.get(id).expect("the connection is new");
         connection.address = address;
+        if !self.addresses.is_untouched() {
+            let listener = self.addresses.listener_of(connection.channel);
+            self.last_attempts.insert((connection.opener, connection.wanted, listener), address);
+        }
         if address.is_none() {
             connection.lane(Direction::Forward).abort();
             let error =
@@ -243,6 +247,7 @@ impl Network {
     /// Closes all connections of a process that has ended. If `silently` is true, its peers are not notified.
     pub(crate) fn process_gone(&mut self, scheduler: &mut Scheduler, node: NodeId, at: Time, silently: bool) {
         self.channels[usize::from(node.0)].clear();
+        self.last_attempts.retain(|(opener, ..), _| *opener != node);
         for id in self.connections.ids(|connection| connection.opener == node) {
             let connection =
                 self.connections.get(id).expect("the connection id was just read from the connection table");

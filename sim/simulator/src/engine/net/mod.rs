@@ -48,8 +48,8 @@ use crate::base::tracing_log;
 use crate::engine::packet::{Direction, Packet};
 use addresses::Addresses;
 use connection::{Connection, Connections, Flow, Parked};
-use kafka::collections::SortedSet;
-use kafka::endpoint::Listener;
+use kafka::collections::{SortedMap, SortedSet};
+use kafka::endpoint::{Address, Listener};
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::node::Channel;
 use kafka::time::{Micros, Time};
@@ -75,6 +75,8 @@ pub struct Network {
     pub listener_cuts: ListenerCuts,
     /// The addresses of all machines, and their names.
     pub addresses: Addresses,
+    /// The address at which each process last tried a listener of a node, once addresses or names have changed.
+    last_attempts: SortedMap<(NodeId, NodeId, Listener), Option<Address>>,
     /// The injected faults that hold, delay or drop matching messages.
     pub rules: MessageRules,
     pub(crate) idle: idle::IdleTimeouts,
@@ -93,6 +95,7 @@ impl Network {
             links: Links::new(nodes, &spec.network),
             listener_cuts: ListenerCuts::default(),
             addresses: Addresses::new(spec),
+            last_attempts: SortedMap::new(),
             rules: MessageRules::default(),
             idle: idle::IdleTimeouts::default(),
             connections: Connections::default(),

@@ -63,6 +63,20 @@ impl Network {
         })
     }
 
+    /// Returns why `from` would not reach a listener of `to` at the address of its last attempt. That explains a node
+    /// which has an old host or address, and is between two attempts.
+    pub fn obstacle_of_last_attempt(
+        &self,
+        from: NodeId,
+        to: NodeId,
+        listener: Listener,
+        now: Time,
+    ) -> Option<Obstacle> {
+        let address = *self.last_attempts.get(&(from, to, listener))?;
+        let receiver = address.and_then(|address| self.addresses.receiver(from, address, listener, now));
+        (receiver != Some(to)).then(|| self.why_not_at(address, (from, to), now))
+    }
+
     /// Returns false if no node has an obstacle on its way to any other. That is cheap to tell in a healthy run.
     pub fn may_have_obstacle(&self) -> bool {
         self.links.any_cut() || !self.listener_cuts.is_empty() || !self.addresses.is_untouched()

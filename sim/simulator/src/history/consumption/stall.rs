@@ -40,8 +40,8 @@ pub struct Stall {
 /// The state of the simulated world, beyond that of the checkers, that explains why a reader makes no progress.
 pub struct Observations<'a> {
     pub nodes: &'a Nodes,
-    /// Returns whether the network between two nodes is cut.
-    pub is_cut: &'a dyn Fn(NodeId, NodeId) -> bool,
+    /// Returns whether the network keeps a client from a broker.
+    pub cannot_reach: &'a dyn Fn(NodeId, NodeId) -> bool,
     /// Returns since when no member of a group has been reading a partition that was assigned before.
     pub unread_since: &'a dyn Fn(&Arc<str>, TopicPartition) -> Option<Time>,
     /// Describes an error that these clients keep receiving from a coordinator or for a partition, with its cause.
@@ -223,7 +223,7 @@ impl Diagnosis<'_> {
             let paused = format!("the group coordinator, {}, is paused", nodes.name(coordinator));
             return Some(self.with_why_leaderless(&paused, log.partition));
         }
-        let is_cut_off = self.members().all(|(node, _)| (self.seen.is_cut)(node, coordinator));
+        let is_cut_off = self.members().all(|(node, _)| (self.seen.cannot_reach)(node, coordinator));
         is_cut_off.then(|| "no member can reach the group coordinator".to_owned())
     }
 
@@ -340,7 +340,7 @@ impl Diagnosis<'_> {
         let Some(leader) = leader.filter(|leader| nodes.slot(leader.node).status == Status::Up) else {
             return Some(self.with_why_leaderless("the partition has no leader", log.partition));
         };
-        Some(if (self.seen.is_cut)(node, leader.node) {
+        Some(if (self.seen.cannot_reach)(node, leader.node) {
             format!("{name} cannot reach the leader, {}", nodes.name(leader.node))
         } else if is_busy && advances {
             return None;

@@ -1,5 +1,6 @@
 //! The things that a wait can depend on.
 
+use kafka::endpoint::Listener;
 use kafka::ids::{NodeId, TopicPartition};
 
 macro_rules! cause_kinds {
@@ -102,6 +103,24 @@ cause_kinds! {
     ReconnectBackoff = "reconnect-backoff",
     /// The network between the client and a working broker is cut.
     Unreachable = "unreachable",
+    /// The link works again, and TCP waits for its next retransmission.
+    Retransmission = "retransmission",
+    /// The link loses packets, which TCP retransmits.
+    PacketLoss = "packet-loss",
+    /// The connections to one listener of a working server are blocked.
+    BlockedListener = "blocked-listener",
+    /// A broker advertises a host that does not lead to it.
+    WrongListener = "wrong-listener",
+    /// A process has a server's former address in its DNS cache.
+    CachedAddress = "cached-address",
+    /// DNS, a node's metadata or its network client still has an address that no machine has.
+    VacantAddress = "vacant-address",
+    /// Another node answers at a server's former address.
+    WrongBroker = "wrong-broker",
+    /// The lookup of a server's name fails.
+    DnsOutage = "dns-outage",
+    /// A broker runs, but the way in for clients does not lead to it yet.
+    NotReady = "not-ready",
     /// The client waits before it asks for metadata again.
     MetadataBackoff = "metadata-backoff",
     /// The client has no reason to ask for metadata yet.
@@ -177,11 +196,13 @@ pub(super) struct Cause {
     /// The node that waits for it.
     pub waiting: Option<NodeId>,
     pub partition: Option<TopicPartition>,
+    /// For a cause in the network, the listener of the awaited node.
+    pub listener: Option<Listener>,
 }
 
 impl From<CauseKind> for Cause {
     fn from(kind: CauseKind) -> Cause {
-        Cause { kind, awaited: None, waiting: None, partition: None }
+        Cause { kind, awaited: None, waiting: None, partition: None, listener: None }
     }
 }
 

@@ -7,6 +7,7 @@ use crate::base::nodes::Status;
 use crate::engine::load::DiskUser;
 use crate::engine::net::connection::{Connection, OpenerEnd};
 use crate::engine::packet::Direction;
+use crate::history::ways::Way;
 use kafka::client::network_client::Link;
 use kafka::client::{NetworkClient, Route};
 use kafka::ids::{CallId, NodeId, TopicPartition};
@@ -28,7 +29,7 @@ pub(super) enum Unanswered {
 impl<'a> Scene<'a> {
     fn connection(self, client: NodeId, route: Route) -> Option<&'a Connection> {
         self.kernel.network.connections.all().find(|connection| {
-            let has_ends = connection.opener == client && connection.acceptor == route.node;
+            let has_ends = connection.opener == client && connection.wanted == route.node;
             has_ends && connection.channel == route.channel && connection.opener_end != OpenerEnd::Closed
         })
     }
@@ -46,8 +47,8 @@ impl<'a> Scene<'a> {
         let between = |kind: CauseKind| Unanswered::Blocked(kind.at(broker).by(client));
         let is_on_its_way =
             |direction: Direction| connection.lanes[direction as usize].last_arrival >= self.nodes.now;
-        if let Some(held) = self.held_on(connection) {
-            return Unanswered::Blocked(held);
+        if let Some(cause) = self.held_on(connection).or_else(|| self.hindrance_on(connection)) {
+            return Unanswered::Blocked(cause);
         }
         if self.is_cut(client, broker) {
             return between(CauseKind::RequestTimeout);
@@ -95,8 +96,11 @@ impl<'a> Scene<'a> {
     /// purpose is no problem of the connection.
     pub(super) fn link_problem(self, client: Client<'_>, route: Route) -> Option<Cause> {
         let between = |kind: CauseKind| Some(kind.at(route.node).by(client.node));
+        let hindrance =
+            self.connection(client.node, route).and_then(|connection| self.hindrance_on(connection));
         match client.network.link(route, self.nodes.now) {
             Link::Closed | Link::Idle => None,
+            Link::Connecting | Link::CheckingVersions if hindrance.is_some() => hindrance,
             Link::BackOff => Some(CauseKind::ReconnectBackoff.by(client.node)),
             Link::Throttled => between(CauseKind::Quota),
             Link::Connecting if self.is_cut(client.node, route.node) || !self.machine(route.node).powered => {
@@ -141,8 +145,11 @@ impl<'a> Scene<'a> {
             return self.response(client.node, broker.into());
         }
         let known = metadata.nodes();
-        if !known.iter().any(|broker| self.runs(*broker) && !self.is_cut(client.node, *broker)) {
-            return CauseKind::NoKnownBroker.by(client.node);
+        let running = known.iter().filter(|broker| self.runs(**broker));
+        let mut ways = running.map(|broker| Way::of_client(client.node, *broker));
+        if ways.clone().all(|way| self.obstacle(way).is_some()) {
+            let obstacle = ways.find_map(|way| self.obstacle_besides_cut(way));
+            return obstacle.unwrap_or(CauseKind::NoKnownBroker.by(client.node));
         }
         if metadata.due_at() <= self.nodes.now {
             return self.any_connection(client).unwrap_or(CauseKind::Network.by(client.node));
@@ -168,6 +175,7 @@ impl<'a> Scene<'a> {
         let problems = known.filter_map(|broker| self.link_problem(client, (*broker).into()));
         problems.min_by_key(|cause| match cause.kind {
             CauseKind::ConnectionSetup => 0,
+            _ if cause.listener.is_some() => 0,
             CauseKind::ReconnectBackoff => 2,
             _ => 1,
         })

@@ -10,6 +10,7 @@
 //! |---|---|
 //! | `partitions.rs` | the controller, the leader and the ISR |
 //! | `connections.rs` | a client's connections and metadata |
+//! | `network.rs` | TCP, addresses, listeners and DNS |
 //! | `writes.rs` | a producer and its transaction coordinator |
 //! | `reads.rs` | a consumer and its application |
 //! | `groups.rs` | a group and its coordinator |
@@ -20,6 +21,7 @@
 mod cause;
 mod connections;
 mod groups;
+mod network;
 mod partitions;
 mod reads;
 mod real_clients;

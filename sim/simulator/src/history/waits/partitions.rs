@@ -6,6 +6,7 @@ use crate::engine::load::DiskUser;
 use crate::engine::net::connection::Connection;
 use crate::history::majority::QuorumState;
 use crate::history::observation::history::may_be_unclean;
+use crate::history::ways::Way;
 use kafka::broker::Broker;
 use kafka::broker::replica::view::{ReplicaView, Role};
 use kafka::common::znode::{self, ZnodeData};
@@ -44,8 +45,8 @@ impl<'a> Scene<'a> {
         let Some(node) = self.nodes.broker_node(state.leader) else {
             return Err(self.without_leader(partition));
         };
-        let is_cut_off = client.is_some_and(|client| self.is_cut(client, node));
-        if !self.runs(node) || is_cut_off && self.is_isolated(node) {
+        let obstacle = client.and_then(|client| self.obstacle(self.way_to_broker(client, node)));
+        if !self.runs(node) || obstacle.is_some() && self.is_isolated(node) {
             return Err(self.lost_leader(partition, state.leader, node));
         }
         if let Some(work) = self.log_work(node) {
@@ -55,9 +56,13 @@ impl<'a> Scene<'a> {
         else {
             return Err(self.unready_leader(partition, state.leader, node));
         };
-        match client {
-            Some(client) if is_cut_off => Err(CauseKind::Unreachable.at(node).by(client)),
-            _ => Ok(leader),
+        obstacle.map_or(Ok(leader), Err)
+    }
+
+    fn way_to_broker(self, from: NodeId, broker: NodeId) -> Way {
+        match self.nodes.broker(from) {
+            Some(_) => Way::between_brokers(from, broker),
+            None => Way::of_client(from, broker),
         }
     }
 
@@ -80,7 +85,7 @@ impl<'a> Scene<'a> {
         let Some(node) = elected else { return Some(CauseKind::MissingController.into()) };
         let is_active = self.nodes.broker(node).is_some_and(|broker| broker.controller_epoch().is_some());
         let is_restarted = self.nodes.broker(node).is_some_and(|broker| !broker.is_serving());
-        if !self.runs(node) || self.is_cut(node, NodeId::ZOOKEEPER) || is_restarted && !is_active {
+        if !self.runs(node) || self.is_isolated(node) || is_restarted && !is_active {
             return Some(CauseKind::ControllerSession.at(node));
         }
         (!is_active).then(|| CauseKind::ControllerFailover.into())
@@ -88,12 +93,18 @@ impl<'a> Scene<'a> {
 
     /// Returns whether a broker cannot reach ZooKeeper or a working KRaft controller.
     pub(super) fn is_isolated(self, broker: NodeId) -> bool {
+        match self.way_to_control_plane(broker) {
+            Some(way) => self.obstacle(way).is_some(),
+            None => self.nodes.controllers().any(|(controller, _)| self.is_cut(broker, controller)),
+        }
+    }
+
+    /// Returns a broker's way to ZooKeeper, or to the KRaft controller if one works.
+    fn way_to_control_plane(self, broker: NodeId) -> Option<Way> {
         match QuorumState::of(self.nodes, &self.kernel.network) {
-            Some(QuorumState::Working(active)) => self.is_cut(broker, active),
-            Some(QuorumState::Electing | QuorumState::NoMajority(_)) => {
-                self.nodes.controllers().any(|(controller, _)| self.is_cut(broker, controller))
-            }
-            None => self.is_cut(broker, NodeId::ZOOKEEPER),
+            Some(QuorumState::Working(active)) => Some(Way::to_controller(broker, active)),
+            Some(QuorumState::Electing | QuorumState::NoMajority(_)) => None,
+            None => Some(Way::to_controller(broker, NodeId::ZOOKEEPER)),
         }
     }
 
@@ -148,7 +159,14 @@ impl<'a> Scene<'a> {
     }
 
     fn without_candidates(self, partition: TopicPartition) -> Cause {
-        let single = match self.nodes.control_plane().assignment(partition) {
+        let replicas = self.nodes.control_plane().assignment(partition);
+        let running =
+            replicas.iter().filter_map(|id| self.nodes.broker_node(*id)).filter(|it| self.runs(*it));
+        let mut ways = running.filter_map(|node| self.way_to_control_plane(node));
+        if let Some(obstacle) = ways.find_map(|way| self.obstacle_besides_cut(way)) {
+            return obstacle;
+        }
+        let single = match replicas {
             [only] if self.available(*only).is_none() => self.nodes.broker_node(*only),
             _ => None,
         };
@@ -211,6 +229,11 @@ impl<'a> Scene<'a> {
         if self.is_cut(controller, broker) {
             return Some(CauseKind::Unreachable.at(broker).by(controller));
         }
+        let of_controller = self.nodes.has_zookeeper().then(|| Way::between_brokers(controller, broker));
+        let mut ways = of_controller.into_iter().chain(self.way_to_control_plane(broker));
+        if let Some(hindrance) = ways.find_map(|way| self.hindrance(way)) {
+            return Some(hindrance);
+        }
         let mut own = self.kernel.network.connections.all().filter(|connection| {
             let is_of_broker = connection.opener == broker || connection.acceptor == broker;
             is_of_broker
@@ -253,7 +276,7 @@ impl<'a> Scene<'a> {
         let running = self.nodes.broker(node).filter(|_| self.runs(node));
         let is_serving = running.is_some_and(Broker::is_serving) && self.log_work(node).is_none();
         if is_serving && !self.is_cut(node, leader.node) {
-            return None;
+            return self.obstacle_besides_cut(Way::between_brokers(node, leader.node));
         }
         // An isolated leader cannot shrink its ISR.
         if self.is_isolated(leader.node) {
@@ -296,11 +319,14 @@ impl<'a> Scene<'a> {
     fn fetchers(self, follower: NodeId, leader: Leader<'_>) -> impl Iterator<Item = &'a Connection> {
         let ends = (follower, leader.node);
         let all = self.kernel.network.connections.all();
-        all.filter(move |it| matches!(it.channel, Channel::Fetcher(_)) && (it.opener, it.acceptor) == ends)
+        all.filter(move |it| matches!(it.channel, Channel::Fetcher(_)) && (it.opener, it.wanted) == ends)
     }
 
     /// Returns what slows down a running follower, if anything does.
     fn slow_follower(self, leader: Leader<'_>, id: BrokerId, node: NodeId) -> Option<Cause> {
+        if let Some(hindrance) = self.hindrance(Way::between_brokers(node, leader.node)) {
+            return Some(hindrance.of(leader.partition));
+        }
         if self.nodes.is_throttled(leader.partition, id, self.nodes.now) {
             return Some(CauseKind::ReplicationThrottle.at(node).of(leader.partition));
         }

@@ -66,7 +66,7 @@ impl<'a> Scene<'a> {
     /// Returns the cause if a step holds back a message on any connection that one node has opened to another.
     pub(super) fn held_between(self, opener: NodeId, acceptor: NodeId) -> Option<Cause> {
         let all = self.kernel.network.connections.all();
-        all.filter(|it| it.opener == opener && it.acceptor == acceptor).find_map(|it| self.held_on(it))
+        all.filter(|it| it.opener == opener && it.wanted == acceptor).find_map(|it| self.held_on(it))
     }
 
     /// Returns the cause if the whole process of a node waits for its disk, or a thread of one of these kinds.

@@ -3,6 +3,8 @@
 use super::cause::{Cause, CauseKind};
 use super::scene::Scene;
 use crate::base::nodes::Status;
+use crate::engine::net::connection::Flow;
+use crate::engine::packet::Direction;
 use crate::history::observation::empty_isr::EmptyIsr;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::{NodeId, TopicPartition};
@@ -91,6 +93,9 @@ impl Scene<'_> {
             Network => format!("messages travel between {waiting} and the brokers"),
             HeldMessage => format!("a step holds back a message between {waiting} and {awaited}"),
             Quota => format!("{awaited} throttles {waiting}, which is above its quota"),
+            RequestTimeout if self.has_dropped_connection(cause) => {
+                format!("{waiting} waits for {awaited} on a connection that the network has dropped")
+            }
             RequestTimeout if absence == RUNNING => {
                 format!("{waiting} waits for a response that {awaited} does not send")
             }
@@ -101,6 +106,8 @@ impl Scene<'_> {
             ConnectionSetup => format!("{waiting} tries to connect to {awaited}, which is {absence}"),
             ReconnectBackoff => format!("{waiting} waits before it connects again"),
             Unreachable => format!("the network between {waiting} and {awaited} is cut"),
+            Retransmission | PacketLoss | BlockedListener | WrongListener | CachedAddress | VacantAddress
+            | WrongBroker | DnsOutage | NotReady => self.network_sentence(cause),
             MetadataBackoff => format!("{waiting} waits before it asks for metadata again"),
             MetadataAge => format!("{waiting} does not refresh its metadata yet"),
             OutdatedBroker => format!("{waiting} keeps asking {awaited}, whose metadata is out of date"),
@@ -171,6 +178,19 @@ impl Scene<'_> {
         }
     }
 
+    /// Returns whether a middlebox has dropped a connection of the waiting node, or a link has reset its other end.
+    fn has_dropped_connection(self, cause: Cause) -> bool {
+        let network = &self.kernel.network;
+        let mut own = network.connections.all().filter(|it| {
+            (Some(it.opener), Some(it.wanted)) == (cause.waiting, cause.awaited) && !it.outstanding.is_empty()
+        });
+        own.any(|it| {
+            let is_reset =
+                it.lanes[Direction::Backward as usize].flow == Flow::Aborted && self.runs(it.wanted);
+            is_reset || network.idle.is_silent(it.id)
+        })
+    }
+
     fn is_plain_producer(self, node: NodeId) -> bool {
         self.producer(node).is_some_and(|producer| producer.config().transactional_id.is_none())
     }
@@ -183,6 +203,13 @@ impl Scene<'_> {
             Status::Down => "down",
             Status::Paused => "paused",
             Status::Up if self.all_nodes().any(|other| self.is_cut(node, other)) => "cut off",
+            Status::Up if self.nodes.broker(node).is_some() && self.is_isolated(node) => {
+                if self.nodes.has_zookeeper() {
+                    "unable to reach ZooKeeper"
+                } else {
+                    "unable to reach the controller"
+                }
+            }
             Status::Up => RUNNING,
         }
     }

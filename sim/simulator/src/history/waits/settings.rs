@@ -5,6 +5,7 @@ use super::scene::Scene;
 use crate::base::nodes::Process;
 use kafka::broker::ClientQuota;
 use kafka::config::BrokerConfig;
+use kafka::endpoint::Listener;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::NodeId;
 use kafka::time::Micros;
@@ -164,6 +165,13 @@ impl<'a> Scene<'a> {
                 let timeout = self.producer(producer)?.config().transaction_timeout;
                 self.own(producer, duration("transaction.timeout.ms", timeout))
             }
+            // A new connection does not wait for the timer of the old one.
+            Retransmission if cause.listener == Some(Listener::Brokers) && cause.partition.is_some() => {
+                duration(
+                    "replica.socket.timeout.ms",
+                    self.broker_config(cause.waiting?)?.replica_socket_timeout,
+                )
+            }
             MemberSession | HeartbeatInterval | LateMember => self.setting_of_member(cause)?,
             _ => self.with_peers(cause)?,
         })
@@ -218,6 +226,9 @@ impl<'a> Scene<'a> {
         let client = self.client_settings(node)?;
         Some(match cause.kind {
             RequestTimeout | FormerLeader => duration("request.timeout.ms", client.request_timeout),
+            Retransmission if self.awaits_response(cause) => {
+                duration("request.timeout.ms", client.request_timeout)
+            }
             ConnectionSetup => duration("socket.connection.setup.timeout.ms", client.connection_setup?),
             ReconnectBackoff => back_off(
                 "reconnect.backoff.ms",
@@ -253,6 +264,14 @@ impl<'a> Scene<'a> {
                 Setting::new(quota.name(), value as f64 / unit)
             }
             _ => return None,
+        })
+    }
+
+    /// Returns whether the waiting node has a request in flight to the awaited one.
+    fn awaits_response(self, cause: Cause) -> bool {
+        let mut all = self.kernel.network.connections.all();
+        all.any(|it| {
+            (Some(it.opener), Some(it.wanted)) == (cause.waiting, cause.awaited) && !it.outstanding.is_empty()
         })
     }
 

@@ -5,6 +5,7 @@ use super::scene::Scene;
 use super::settings::Setting;
 use super::wait::{Wait, Waiter};
 use kafka::collections::SortedMap;
+use kafka::endpoint::Listener;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 
@@ -28,6 +29,8 @@ pub struct WaitPart {
     pub sentence: String,
     /// The node that is waited for.
     pub awaited: Option<NodeId>,
+    /// For a cause in the network, the listener of that node.
+    pub listener: Option<Listener>,
     /// The last fault or operation before the part that has concerned that node, or else any node.
     pub intervention: Option<Intervention>,
     /// The setting that decides how long the part lasts.
@@ -151,6 +154,7 @@ impl WaitTrace {
                     kind: cause.kind,
                     sentence,
                     awaited: cause.awaited,
+                    listener: cause.listener,
                     intervention: self.intervention_before(began, cause.awaited),
                     setting,
                     began,

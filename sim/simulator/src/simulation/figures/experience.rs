@@ -7,6 +7,7 @@ use crate::base::layout::counted;
 use crate::history::accounts::audit::Audit;
 use crate::history::accounts::share_account::ShareAccount;
 use crate::history::consumption::{Observations, ReaderFigures, RebalanceFigures, Stall};
+use crate::history::ways::Way;
 use crate::simulation::World;
 use crate::story::{duration, share_lines};
 use kafka::collections::{SharedSort, SortedMap};
@@ -50,7 +51,9 @@ impl Experience {
         let links = &world.kernel.network.links;
         let seen = Observations {
             nodes: &world.nodes,
-            is_cut: &|one, other| links.is_cut(one, other) || links.is_cut(other, one),
+            cannot_reach: &|client, broker| {
+                Way::of_client(client, broker).obstacle(&world.kernel.network, world.now()).is_some()
+            },
             unread_since: &|group, partition| world.outages.unread_since(group, partition),
             persistent_error: &|clients, partition| {
                 world.outages.errors.persistent(clients, partition, &world.nodes)

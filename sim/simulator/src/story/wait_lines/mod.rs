@@ -4,7 +4,8 @@
 //! causes include:
 //!
 //! - a machine that is off, or a paused process
-//! - a cut network link, or a message held in the network
+//! - a cut network link, a retransmission, or a message held in the network
+//! - an outdated address, a wrong or blocked listener, or an outage of DNS
 //! - a slow disk
 //! - a partition with no eligible leader
 //! - a stopped leader whose session has not expired yet
@@ -24,6 +25,7 @@ use crate::engine::net::Network;
 use crate::history::majority::{QuorumState, is_cut};
 use crate::history::observation::empty_isr::EmptyIsr;
 use crate::history::observation::present::known_brokers;
+use crate::history::ways::Way;
 use kafka::client::Awaited;
 use kafka::collections::SortedMap;
 use kafka::consumer::member::Member;
@@ -99,7 +101,9 @@ impl Waits {
                 // A client's long wait is normally printed only once. A wait for a coordinator or for topic metadata is
                 // printed again whenever its reason changes. Nothing else in the output would show such a change, for
                 // example the creation of a missing topic.
+                // So is a wait that outlasts its cut, or that gets another obstacle on its way.
                 if (since.reported.is_none()
+                    || context.hindrance_of(awaited).is_some()
                     || matches!(awaited, Awaited::Coordinator | Awaited::Metadata(_)))
                     && now.since(since.began) >= LONG
                     && let Some(wait) = context.explain(awaited)
@@ -196,10 +200,10 @@ impl WaitContext<'_> {
                 wait(format!("ApiVersions from {broker}"), None, why)
             }
             Awaited::Leader(partition) => {
-                if let Some(leader) = self.unreachable_leader(partition) {
+                if let Some((leader, why)) = self.unreachable_leader(partition) {
                     let broker = self.nodes.name(leader);
                     let what = format!("a connection to the partition leader {broker}");
-                    return wait(what, Some(partition), NETWORK_CUT.to_owned());
+                    return wait(what, Some(partition), why);
                 }
                 let why = self.no_reachable_broker().or_else(|| self.leaderless(partition))?;
                 wait("a leader".to_owned(), Some(partition), why)
@@ -239,10 +243,23 @@ impl WaitContext<'_> {
         }
     }
 
+    /// Describes what holds up this client's messages to `peer`, apart from a cut.
+    fn hindrance(&self, peer: NodeId) -> Option<String> {
+        Way::of_client(self.client, peer).hindrance_in_words(self.network, self.nodes)
+    }
+
+    fn hindrance_of(&self, awaited: Awaited) -> Option<String> {
+        match awaited {
+            Awaited::Answer { from, .. } | Awaited::Versions(from) => self.hindrance(from),
+            Awaited::Leader(partition) => self.hindrance(self.unreachable_leader(partition)?.0),
+            _ => None,
+        }
+    }
+
     /// Returns the reason why `peer` does not respond, if one is known.
     pub(super) fn no_response_reason(&self, peer: NodeId) -> Option<String> {
         let is_held = |connection: &&crate::engine::net::connection::Connection| {
-            let ends = (connection.opener, connection.acceptor) == (self.client, peer);
+            let ends = (connection.opener, connection.wanted) == (self.client, peer);
             ends && connection
                 .lanes
                 .iter()
@@ -255,10 +272,10 @@ impl WaitContext<'_> {
             Status::Down => "the remote machine is off, so it has not closed the connection",
             Status::Paused => "the remote process is paused",
             Status::Up if self.is_cut(peer) => NETWORK_CUT,
-            Status::Up => {
-                self.network.connections.all().find(is_held)?;
+            Status::Up if self.network.connections.all().any(|connection| is_held(&connection)) => {
                 "a message between the two nodes is held in the network"
             }
+            Status::Up => return self.hindrance(peer),
         };
         Some(why.to_owned())
     }
@@ -299,7 +316,12 @@ impl WaitContext<'_> {
         if let Some((node, absence)) = missing {
             return Some(format!("ISR member {} is {absence}", self.nodes.name(node)));
         }
-        self.slow_member(leader, partition)
+        let mut members = state.isr.iter().filter_map(|member| self.nodes.broker_node(*member));
+        let hindered = members
+            .find_map(|node| Way::between_brokers(node, leader).hindrance_in_words(self.network, self.nodes));
+        hindered
+            .map(|why| format!("an ISR member does not fetch: {why}"))
+            .or_else(|| self.slow_member(leader, partition))
     }
 
     /// If a follower in the ISR fetches late because it waits for its disk, returns that reason.
@@ -380,11 +402,11 @@ impl WaitContext<'_> {
         Some(format!("{broker} is {down_or_paused}, but remains the leader {remains}"))
     }
 
-    /// Returns the leader of a partition if it is running but this client cannot reach it.
-    fn unreachable_leader(&self, partition: TopicPartition) -> Option<NodeId> {
+    /// Returns the leader of a partition if it is running but this client cannot reach it, with the reason.
+    fn unreachable_leader(&self, partition: TopicPartition) -> Option<(NodeId, String)> {
         let (state, _) = self.nodes.control_plane().partition_state(partition)?;
-        let leader = self.nodes.broker_node(state.leader)?;
-        (self.absence(leader).is_none() && self.is_cut(leader)).then_some(leader)
+        let leader = self.nodes.broker_node(state.leader).filter(|node| self.absence(*node).is_none())?;
+        Some((leader, if self.is_cut(leader) { NETWORK_CUT.to_owned() } else { self.hindrance(leader)? }))
     }
 
     fn unknown(&self, topic: Topic) -> Option<String> {
@@ -450,9 +472,9 @@ impl WaitContext<'_> {
                 "the topic {topic} does not exist, and its creation needs as many brokers as its replication factor"
             ));
         };
-        if let Some(coordinator) = self.unreachable_leader(partition) {
+        if let Some((coordinator, why)) = self.unreachable_leader(partition) {
             let broker = self.nodes.name(coordinator);
-            return Some(format!("the coordinator is {broker}, and {NETWORK_CUT}"));
+            return Some(format!("the coordinator is {broker}, and {why}"));
         }
         let reason = self.leaderless(partition)?;
         Some(format!("{partition} has no leader: {reason}"))
@@ -466,7 +488,13 @@ impl WaitContext<'_> {
         if known.iter().all(is_down) {
             return Some("every broker the client knows is down".to_owned());
         }
-        let are_unreachable = known.iter().all(|node| is_down(node) || self.is_cut(*node));
-        are_unreachable.then(|| "every broker the client knows is unreachable".to_owned())
+        let mut running = known.iter().filter(|node| !is_down(node));
+        let has_obstacle = |node: &NodeId| {
+            Way::of_client(self.client, *node).obstacle(self.network, self.nodes.now).is_some()
+        };
+        running.clone().all(has_obstacle).then(|| match running.find_map(|node| self.hindrance(*node)) {
+            Some(why) => format!("every broker the client knows is unreachable: {why}"),
+            None => "every broker the client knows is unreachable".to_owned(),
+        })
     }
 }
