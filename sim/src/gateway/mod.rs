@@ -7,12 +7,15 @@ pub(crate) mod authentication;
 mod brokers;
 mod connection;
 pub(crate) mod control;
+pub(crate) mod hosts;
 mod http;
 mod message;
 mod ports;
+mod reach;
 mod router;
 pub(crate) mod system_ports;
 
 pub(crate) use message::{Message, Peer};
 pub(crate) use ports::{Addresses, Listen, is_virtual_port_of_cluster};
+pub(crate) use reach::{reach_of_broker, reach_over, silence, vacancy};
 pub(crate) use router::Gateway;

@@ -1,7 +1,9 @@
 //! The ports of the brokers and of the control API, and the addresses under which clients know them.
 
-use crate::host::{Clock, Host};
-use kafka::collections::{SortedMap, SortedSet};
+use super::hosts::{PORT_OF_HOSTS, name_of};
+use super::reach::silence;
+use crate::host::{Clock, Host, Reach};
+use kafka::collections::SortedMap;
 use kafka::ids::BrokerId;
 use kafka::wire::Address;
 use simulator::language::syntax::problem::Problem;
@@ -89,8 +91,10 @@ pub(super) struct Ports {
     pub public: Addresses,
     /// The broker of each port, except for that of the control API.
     brokers: SortedMap<SocketAddr, BrokerId>,
-    /// The brokers that refuse connections.
-    refusing: SortedSet<BrokerId>,
+    /// What the ports of each broker do with a new connection, if that was ever set.
+    reaches: SortedMap<BrokerId, Reach>,
+    /// The broker that has last had each address of the simulated network.
+    at_hosts: SortedMap<SocketAddr, BrokerId>,
     /// The host in the URLs of the HTTP servers.
     own_host: String,
 }
@@ -119,7 +123,13 @@ impl Ports {
         let own_host = if listen.ip.is_unspecified() { listen.host() } else { listen.ip.to_string() };
         let control = format!("http://{}", with_port(&own_host, open(brokers.len())?.port()));
         let public = Addresses { brokers: advertised, control, token: listen.token.clone(), registry: None };
-        Ok(Ports { public, brokers: by_address, refusing: SortedSet::new(), own_host })
+        Ok(Ports {
+            public,
+            brokers: by_address,
+            reaches: SortedMap::new(),
+            at_hosts: SortedMap::new(),
+            own_host,
+        })
     }
 
     pub fn url_of(&self, port: u16) -> String {
@@ -131,7 +141,7 @@ impl Ports {
         let mut addresses = self.public.clone();
         for (broker, advertised) in &mut addresses.brokers {
             let address = listen_on(host, Ipv4Addr::LOCALHOST.into(), 0)?;
-            host.set_accepting(address, self.accepts(*broker));
+            host.set_reach(address, self.reach(*broker));
             self.brokers.insert(address, *broker);
             *advertised = (address.ip().to_string().into(), address.port());
         }
@@ -140,31 +150,55 @@ impl Ports {
 
     /// Returns `None` for the address of the control API.
     pub fn broker_at(&self, address: SocketAddr) -> Option<BrokerId> {
-        self.brokers.get(&address).copied()
+        self.brokers.get(&address).or_else(|| self.at_hosts.get(&address)).copied()
     }
 
     pub fn sockets(&self) -> Vec<SocketAddr> {
         self.brokers.keys().copied().collect()
     }
 
-    pub fn accepts(&self, broker: BrokerId) -> bool {
-        !self.refusing.contains(&broker)
+    fn reach(&self, broker: BrokerId) -> Reach {
+        self.reaches.get(&broker).copied().unwrap_or(Reach::Open)
     }
 
-    pub fn set_accepting(&mut self, broker: BrokerId, accepts: bool, host: &mut dyn Host) {
-        if accepts {
-            self.refusing.remove(&broker);
-        } else {
-            self.refusing.insert(broker);
-        }
+    pub fn set_reach(&mut self, broker: BrokerId, reach: Reach, host: &mut dyn Host) {
+        self.reaches.insert(broker, reach);
         for (address, _) in self.brokers.iter().filter(|(_, own)| **own == broker) {
-            host.set_accepting(*address, accepts);
+            host.set_reach(*address, reach);
         }
     }
 
-    pub fn accept_all(&mut self, host: &mut dyn Host) {
-        for broker in self.refusing.clone() {
-            self.set_accepting(broker, true, host);
+    /// Returns whether an address is a port of a broker that refuses connections.
+    pub fn refuses(&self, address: SocketAddr) -> bool {
+        self.brokers.get(&address).is_some_and(|broker| self.reach(*broker) == Reach::Refused)
+    }
+
+    /// Makes `localhost` refuse the connections that are meant for a broker, and returns the addresses with the names
+    /// of the brokers.
+    pub fn open_hosts(&self, host: &mut dyn Host) -> Result<Addresses, Problem> {
+        let own = listen_on(host, Ipv4Addr::LOCALHOST.into(), PORT_OF_HOSTS)?;
+        host.set_reach(own, Reach::Refused);
+        let mut addresses = self.public.clone();
+        for (broker, advertised) in &mut addresses.brokers {
+            *advertised = (name_of(*broker).into(), PORT_OF_HOSTS);
+        }
+        Ok(addresses)
+    }
+
+    /// Sets to which broker an address of the simulated network leads, and what it does with a new connection.
+    pub fn set_host(&mut self, ip: Ipv4Addr, broker: BrokerId, reach: Reach, host: &mut dyn Host) {
+        let address = host.listen((ip, PORT_OF_HOSTS).into()).expect("in virtual time, each port is free");
+        self.at_hosts.insert(address, broker);
+        host.set_reach(address, reach);
+    }
+
+    /// Opens all ports for a new cluster, which has none of the earlier one's addresses yet.
+    pub fn reset(&mut self, host: &mut dyn Host) {
+        for address in self.at_hosts.keys() {
+            host.set_reach(*address, silence());
+        }
+        for broker in Vec::from_iter(self.reaches.keys().copied()) {
+            self.set_reach(broker, Reach::Open, host);
         }
     }
 }

@@ -6,13 +6,13 @@ use super::control::{Access, Control};
 use super::message::{Message, Peer};
 use super::ports::{Addresses, Listen, Ports};
 use super::system_ports::{Relay, Served};
-use crate::host::{Clock, ConnectionId, Date, Event, Host, ProcessId};
+use crate::host::{Clock, ConnectionId, Date, Event, Host, ProcessId, Reach};
 use bytes::Bytes;
 use kafka::ids::BrokerId;
 use simulator::base::part_name::PartName;
 use simulator::language::syntax::problem::Problem;
 use std::collections::VecDeque;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 use tracing::debug;
 
@@ -102,11 +102,25 @@ impl<'a> Gateway<'a> {
         self.ports.open_private(self.host)
     }
 
+    /// Returns the addresses for a program that finds the brokers by their names. It needs virtual time.
+    ///
+    /// # Errors
+    /// If a port cannot be bound.
+    pub fn open_hosts(&mut self) -> Result<Addresses, Problem> {
+        self.ports.open_hosts(self.host)
+    }
+
+    /// Sets to which broker an address of the simulated network leads, and what it does with a new connection.
+    pub fn set_host(&mut self, ip: Ipv4Addr, broker: BrokerId, reach: Reach) {
+        debug!(%ip, %broker, ?reach, "an address changes");
+        self.ports.set_host(ip, broker, reach, self.host);
+    }
+
     /// Prepares for a new cluster: closes all connections to brokers, and opens all ports.
     pub fn reset(&mut self) {
         self.brokers.close_all(self.host);
         self.messages.retain(|message| !matches!(message, Message::Opened { .. }));
-        self.ports.accept_all(self.host);
+        self.ports.reset(self.host);
     }
 
     /// Lets the programs run until there is a message, at most until the host's time `until`.
@@ -158,10 +172,10 @@ impl<'a> Gateway<'a> {
         self.brokers.set_logged_in(connection);
     }
 
-    /// Sets whether a broker's ports accept connections.
-    pub fn set_accepting(&mut self, broker: BrokerId, accepts: bool) {
-        debug!(%broker, accepts, "the ports of a broker change");
-        self.ports.set_accepting(broker, accepts, self.host);
+    /// Sets what a broker's ports do with a new connection.
+    pub fn set_reach(&mut self, broker: BrokerId, reach: Reach) {
+        debug!(%broker, ?reach, "the ports of a broker change");
+        self.ports.set_reach(broker, reach, self.host);
     }
 
     fn on_event(&mut self, event: Event) {
@@ -195,7 +209,7 @@ impl<'a> Gateway<'a> {
             return self.control.open(connection, self.host);
         };
         // The host may have accepted the connection just before the broker went down.
-        if !self.ports.accepts(broker) {
+        if self.ports.refuses(address) {
             debug!(%connection, %broker, "a connection is refused, because its broker is down");
             return self.host.close(connection);
         }

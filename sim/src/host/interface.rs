@@ -113,6 +113,24 @@ pub(crate) struct Names {
     pub pool: Option<(IpAddr, Vec<SocketAddr>)>,
 }
 
+/// Names that change during a run in virtual time, each with the addresses that it has at present.
+pub(crate) type Records = BTreeMap<String, Vec<IpAddr>>;
+
+/// What happens to the SYN of a new connection to a port.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Reach {
+    Open,
+    /// It is lost. In virtual time it is repeated at these times after the first, and `connect` fails at the last.
+    Silent(&'static [Duration]),
+    /// The same, but `connect` fails with "unreachable". In real time it arrives, and the owner closes its connection.
+    Vacant(&'static [Duration]),
+    /// It waits until the port has another reach. In real time it is lost.
+    Held,
+    Refused,
+    /// It gets ICMP's "unreachable". In real time it is refused.
+    Unreachable,
+}
+
 /// One start of a command in an image.
 pub(crate) struct InImage<'a> {
     pub contained: &'a Contained,
@@ -253,8 +271,8 @@ pub(crate) trait Host {
     /// Accepts connections on an address, and returns it. In real time, port 0 selects a free port.
     fn listen(&mut self, address: SocketAddr) -> io::Result<SocketAddr>;
 
-    /// Sets whether an address of [`Host::listen`] accepts connections or refuses them.
-    fn set_accepting(&mut self, address: SocketAddr, accepts: bool);
+    /// Sets what happens to new connections to an address of [`Host::listen`].
+    fn set_reach(&mut self, address: SocketAddr, reach: Reach);
 
     fn send(&mut self, connection: ConnectionId, pieces: Vec<Bytes>);
 
@@ -283,6 +301,11 @@ pub(crate) trait Host {
         Ok(())
     }
 
+    /// Replaces the names that change. It needs virtual time, and programs in an image do not find them.
+    fn set_records(&mut self, _: Records) -> io::Result<()> {
+        Err(io::Error::new(io::ErrorKind::Unsupported, "names that change need virtual time"))
+    }
+
     /// Returns whether a process listens on a declared port. In real time, that of any process counts.
     fn is_listening(&self, process: ProcessId, port: u16) -> bool;
 
@@ -292,9 +315,14 @@ pub(crate) trait Host {
     /// Also relays the connections of a container to its own declared ports.
     fn relay_own_connections(&mut self) {}
 
-    /// Sets whether a declared port answers the new connections of a container, which otherwise wait. It has an effect
-    /// only in virtual time.
-    fn set_reachable(&mut self, _from: Container, _port: u16, _is_reachable: bool) {}
+    /// Sets what happens to the new connections of a container to a declared port. It has an effect only in virtual
+    /// time.
+    fn set_reach_from(&mut self, _: Container, _: SocketAddr, _: Reach) {}
+
+    /// Returns whether a program waits to repeat a SYN for a port that is open again. Only virtual time can tell.
+    fn awaits_syn(&self) -> bool {
+        false
+    }
 
     /// Connects to a port on which a process listens. That is possible only in virtual time.
     fn connect(&mut self, _: ProcessId, _port: u16) -> Option<ConnectionId> {

@@ -33,5 +33,6 @@ pub(crate) use copy::copy_into;
 pub(crate) use date::Date;
 pub(crate) use interface::{
     CallDifference, Capture, Caveat, Clock, Concern, ConnectionId, Container, Event, Exit, FileAccess, Host,
-    InImage, Names, ProcessEvent, ProcessId, Signal, Stop, Stream, Survivors, VirtualTime, Warn,
+    InImage, Names, ProcessEvent, ProcessId, Reach, Records, Signal, Stop, Stream, Survivors, VirtualTime,
+    Warn,
 };

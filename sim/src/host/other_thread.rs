@@ -2,7 +2,7 @@
 //! real Kafka needs two. The caller waits for each call, so the two never run at the same time.
 
 use super::interface::{
-    Caveat, Clock, ConnectionId, Container, Event, FileAccess, Host, ProcessId, Signal, Survivors,
+    Caveat, Clock, ConnectionId, Container, Event, FileAccess, Host, ProcessId, Reach, Signal, Survivors,
     VirtualTime,
 };
 use super::supervised;
@@ -120,8 +120,8 @@ impl Host for OnOtherThread<'_> {
         self.call(move |host| host.listen(address))
     }
 
-    fn set_accepting(&mut self, address: SocketAddr, accepts: bool) {
-        self.call(move |host| host.set_accepting(address, accepts));
+    fn set_reach(&mut self, address: SocketAddr, reach: Reach) {
+        self.call(move |host| host.set_reach(address, reach));
     }
 
     fn send(&mut self, connection: ConnectionId, pieces: Vec<Bytes>) {
@@ -156,8 +156,8 @@ impl Host for OnOtherThread<'_> {
         self.call(move |host| host.relay_own_connections());
     }
 
-    fn set_reachable(&mut self, from: Container, port: u16, is_reachable: bool) {
-        self.call(move |host| host.set_reachable(from, port, is_reachable));
+    fn set_reach_from(&mut self, from: Container, address: SocketAddr, reach: Reach) {
+        self.call(move |host| host.set_reach_from(from, address, reach));
     }
 
     fn connect(&mut self, process: ProcessId, port: u16) -> Option<ConnectionId> {

@@ -4,7 +4,7 @@
 
 use super::interface::{
     CallDifference, Caveat, Clock, Concern, ConnectionId, Container, Event, Exit, FileAccess, Host, InImage,
-    Names, ProcessEvent, ProcessId, Signal, Stop, Survivors, VirtualTime, Warn,
+    Names, ProcessEvent, ProcessId, Reach, Records, Signal, Stop, Survivors, VirtualTime, Warn,
 };
 use super::mounts::image_of;
 use bytes::Bytes;
@@ -103,6 +103,17 @@ fn concern_of(caveat: &supervisor::Caveat) -> Concern {
         HardwareEntropy | RealProcessIds | RealUdp => Concern::Minor,
         Refused { .. } => Concern::RefusedCall,
         Isolated(_) => Concern::RefusedConnection,
+    }
+}
+
+fn reach_of(reach: Reach) -> supervisor::Reach {
+    match reach {
+        Reach::Open => supervisor::Reach::Open,
+        Reach::Silent(repeats) => supervisor::Reach::Silent(repeats),
+        Reach::Vacant(repeats) => supervisor::Reach::Vacant(repeats),
+        Reach::Held => supervisor::Reach::Held,
+        Reach::Refused => supervisor::Reach::Refused,
+        Reach::Unreachable => supervisor::Reach::Unreachable,
     }
 }
 
@@ -241,12 +252,12 @@ impl Host for SupervisedHost<'_> {
     fn listen(&mut self, address: SocketAddr) -> io::Result<SocketAddr> {
         assert!(address.ip().is_loopback(), "the network of a run has only loopback");
         assert_ne!(address.port(), 0, "all ports of a run are free, so the caller chooses one");
-        self.supervisor.listen(address, true);
+        self.supervisor.listen(address);
         Ok(address)
     }
 
-    fn set_accepting(&mut self, address: SocketAddr, accepts: bool) {
-        self.supervisor.listen(address, accepts);
+    fn set_reach(&mut self, address: SocketAddr, reach: Reach) {
+        self.supervisor.set_reach(None, address, reach_of(reach));
     }
 
     fn send(&mut self, connection: ConnectionId, pieces: Vec<Bytes>) {
@@ -274,6 +285,10 @@ impl Host for SupervisedHost<'_> {
         self.supervisor.set_names(supervisor::Names { hosts, published, pool })
     }
 
+    fn set_records(&mut self, records: Records) -> io::Result<()> {
+        self.supervisor.set_records(records)
+    }
+
     fn is_listening(&self, process: ProcessId, port: u16) -> bool {
         self.running.iter().any(|(group, own)| *own == process && self.supervisor.is_listening(*group, port))
     }
@@ -286,8 +301,12 @@ impl Host for SupervisedHost<'_> {
         self.supervisor.relay_own_connections();
     }
 
-    fn set_reachable(&mut self, from: Container, port: u16, is_reachable: bool) {
-        self.supervisor.set_reachable(ContainerId(from.number), port, is_reachable);
+    fn set_reach_from(&mut self, from: Container, address: SocketAddr, reach: Reach) {
+        self.supervisor.set_reach(Some(ContainerId(from.number)), address, reach_of(reach));
+    }
+
+    fn awaits_syn(&self) -> bool {
+        self.supervisor.awaits_syn()
     }
 
     fn connect(&mut self, process: ProcessId, port: u16) -> Option<ConnectionId> {

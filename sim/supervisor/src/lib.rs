@@ -27,7 +27,7 @@ mod trace;
 
 pub use files::disks::Survivors;
 pub use files::slow_files::FileAccess;
-pub use network::{ConnectionId, Names};
+pub use network::{ConnectionId, Names, Reach, Records};
 pub use start::unsupervised::spawn_unsupervised;
 pub use state::caveat::{Caveat, OutsideServer};
 pub use state::identity::User;

@@ -203,7 +203,7 @@ impl Nodes {
 
     /// Returns whether a node is a real client of `trial serve`.
     #[inline]
-    pub(crate) fn is_external(&self, node: NodeId) -> bool {
+    pub fn is_external(&self, node: NodeId) -> bool {
         self.all_clients.is_some_and(|first| node >= first && !self.is_operator(node))
     }
 

@@ -18,6 +18,7 @@ use crate::engine::schedule::work::{Item, Work};
 use crate::simulation::World;
 use crate::simulation::external_traffic::ExternalTraffic;
 use crate::story::recorder::Recorder;
+use kafka::endpoint::Address;
 use kafka::era::Era;
 use kafka::ids::{CallId, ConnectionId, NodeId};
 use kafka::messages::Request;
@@ -113,24 +114,27 @@ impl World {
         node
     }
 
-    /// Opens a connection from an external node to a broker. Requests can be sent at once, and wait behind the SYN.
-    /// `certified` is the user that the client's certificate names.
-    ///
-    /// The real client knows only a port of the gateway. So this looks up the host that the broker advertises, with the
-    /// cache of the external node, and the connection leads wherever that address does.
+    /// Opens a connection from an external node to a broker's stable address. Requests can be sent at once, and wait
+    /// behind the SYN. `certified` is the user that the client's certificate names.
     pub fn connect_external(
         &mut self,
         node: NodeId,
         broker: NodeId,
         certified: Option<Arc<str>>,
     ) -> ConnectionId {
-        let (Kernel { network, scheduler, .. }, now) = (&mut self.kernel, self.nodes.now);
-        let host = network.addresses.known_hosts(broker).clients;
-        let address = network.addresses.dns.look_up(node, host, now).first().copied();
-        let connection = network.connect_external(scheduler, (node, broker), address, now);
-        let acceptor = network.connections.acceptor(connection).expect("the connection is new");
-        let server = if self.nodes.broker(acceptor).is_some() { acceptor } else { broker };
-        self.configure_broker(server, |broker| broker.accept(connection, certified.clone()));
+        self.connect_external_at(Address::Stable(broker), (node, broker), certified)
+    }
+
+    /// Like [`World::connect_external`], to the address at which a real client has found the broker by itself.
+    pub fn connect_external_at(
+        &mut self,
+        address: Address,
+        (node, broker): (NodeId, NodeId),
+        certified: Option<Arc<str>>,
+    ) -> ConnectionId {
+        let Kernel { network, scheduler, .. } = &mut self.kernel;
+        let connection = network.connect_external(scheduler, (node, broker), Some(address), self.nodes.now);
+        self.configure_broker(broker, |broker| broker.accept(connection, certified.clone()));
         connection
     }
 

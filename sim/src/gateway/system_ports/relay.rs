@@ -4,7 +4,7 @@
 use super::exchanges::{Exchanges, Notice, Passing};
 use super::served::{Served, Shared};
 use crate::gateway::http::HttpConnection;
-use crate::host::{ConnectionId, Host, ProcessId};
+use crate::host::{ConnectionId, Host, ProcessId, Reach};
 use bytes::Bytes;
 use kafka::collections::SortedMap;
 use simulator::base::numeric_markers::NumericMarkers;
@@ -200,7 +200,7 @@ impl Relay {
         debug!(%server, is_refusing, "the port of a server changes");
         port.is_refusing = is_refusing;
         match port.served {
-            Some(_) => host.set_accepting(address, !is_refusing),
+            Some(_) => host.set_reach(address, if is_refusing { Reach::Refused } else { Reach::Open }),
             None => host.set_relaying(address, !is_refusing),
         }
         let open =

@@ -9,7 +9,7 @@ use crate::harness::run_history::baseline::Baseline;
 use crate::harness::run_history::controls::{PartitionStall, Slowness, WithoutServices};
 use crate::harness::run_history::system::{CommandFailure, Item, Reading};
 use crate::harness::run_history::{ClusterHistory, Ending, Observations, ServiceHistory};
-use crate::host::{Clock, Signal};
+use crate::host::{Clock, Reach, Records, Signal};
 use bytes::Bytes;
 use kafka::ids::{BrokerId, Topic};
 use kafka::messages::api_error::ApiError;
@@ -29,6 +29,7 @@ use simulator::language::syntax::problem::Problem;
 use simulator::programs::Programs;
 use simulator::runner::feed::Feed;
 use simulator::runner::step_effects::StepPlace;
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 pub(crate) use simulator::runner::live::{ListError, Steps};
@@ -144,6 +145,8 @@ pub(crate) struct Activity<'a> {
     pub has_waiting_fault: bool,
     /// The time by which all outages and delays of a system's servers so far will have ended.
     pub server_faults_end: Time,
+    /// Whether a program waits to repeat a SYN that would now be answered. Only its host knows that.
+    pub awaits_syn: bool,
 }
 
 impl<'a> Activity<'a> {
@@ -166,6 +169,7 @@ impl<'a> Activity<'a> {
             throttled_until: Time::ZERO,
             has_waiting_fault: effects.waiting > 0,
             server_faults_end: programs.system.faults_end,
+            awaits_syn: false,
         }
     }
 }
@@ -320,11 +324,19 @@ pub(crate) enum Output {
         connection: u64,
         refusal: Option<String>,
     },
-    /// Whether a broker's port accepts connections from now on.
+    /// What a broker's port does with a new connection from now on.
     Listening {
         broker: BrokerId,
-        accepts: bool,
+        reach: Reach,
     },
+    /// To which broker an address of the simulated network leads from now on, and what it does with a new connection.
+    Address {
+        ip: Ipv4Addr,
+        broker: BrokerId,
+        reach: Reach,
+    },
+    /// What DNS answers for the brokers' names from now on.
+    Records(Records),
     /// A `skip` step has begun. Virtual time must pass at once until `until`.
     Skipping {
         until: Time,
@@ -354,6 +366,8 @@ pub(crate) enum Output {
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub(crate) enum ServiceEvent {
+    /// The instances reach the brokers at the names and addresses of the simulated network.
+    UsesHosts,
     /// An instance reaches the brokers on these ports.
     Listens {
         instance: InstanceId,
@@ -363,6 +377,9 @@ pub(crate) enum ServiceEvent {
     Connects {
         instance: InstanceId,
         connection: u64,
+        /// The address to which it was made, if that is one of the simulated network.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        at: Option<Ipv4Addr>,
     },
     Exits {
         instance: InstanceId,

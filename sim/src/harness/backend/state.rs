@@ -43,11 +43,14 @@ pub(crate) trait ClusterState {
         self.shares()
     }
 
-    /// Returns whether a link is cut, or messages are held.
+    /// Returns whether a link is cut, a name or an address does not lead to its server, or messages are held.
     fn has_blocked_link(&self) -> bool;
 
     /// Returns whether a client waits for a broker that has lost its request.
     fn has_half_open_request(&self) -> bool;
+
+    /// Returns whether an open connection of a real client waits for a retransmission, as it may long after a heal.
+    fn awaits_retransmission(&self) -> bool;
 
     /// Returns whether a coordinator waits for a group member or a transaction of a process that has ended.
     fn awaits_ended_process(&self) -> bool;
@@ -138,6 +141,7 @@ impl dyn ClusterState + '_ {
         !has_paused_broker
             && !self.has_blocked_link()
             && !self.has_half_open_request()
+            && !self.awaits_retransmission()
             && servers.iter().any(|server| server.is_active_controller)
             && self.partitions().iter().all(|partition| self.leading(*partition).is_some_and(accepts_writes))
     }

@@ -119,7 +119,10 @@ impl CatchUp {
         let Situation { service, cluster, activity, .. } = *situation;
         let now = cluster.now();
         let progress = (cluster.progress(service), cluster.observations().reported.len());
-        let has_fault = now < situation.faults_end || is_throttled(service, activity, now);
+        // A cut outlasts its heal until TCP's next retransmission.
+        let is_backing_off = now < self.began + LONGEST_REQUEST
+            && (activity.awaits_syn || cluster.state().awaits_retransmission());
+        let has_fault = now < situation.faults_end || is_throttled(service, activity, now) || is_backing_off;
         if progress != self.progress || situation.is_feeding || has_fault {
             self.longest_pause = self.longest_pause.max(self.quiet(now));
             self.progress = progress;
@@ -142,7 +145,10 @@ impl CatchUp {
         let is_last_round = activity.round == Some(Round::Last);
         let is_held_up =
             cluster.state().has_half_open_request() || is_last_round && !cluster.state().can_serve();
-        if now < self.began + LONGEST_REQUEST && is_held_up || is_last_round && situation.is_feeding {
+        if now < self.began + LONGEST_REQUEST && is_held_up
+            || is_backing_off
+            || is_last_round && situation.is_feeding
+        {
             self.counts_from = now;
         }
         if let Some(waited) = self.exceeded_time(situation) {

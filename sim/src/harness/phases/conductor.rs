@@ -69,6 +69,8 @@ pub(crate) struct Busy {
     pub with_fault: bool,
     /// Whether the steps of the last [`Action::Recover`] are.
     pub with_recovery: bool,
+    /// See [`Activity::awaits_syn`].
+    pub awaits_syn: bool,
     pub system: Status,
 }
 
@@ -164,7 +166,7 @@ impl Conductor {
             if let Some(ending) = self.given_up.take() {
                 return Some(Action::End(ending));
             }
-            let activity = cluster.activity();
+            let activity = Activity { awaits_syn: busy.awaits_syn, ..cluster.activity() };
             let has_all_parts = supervision.are_all_running() && !busy.system.lacks_server;
             let stuck = self.watch.follow(&self.service, cluster, &activity, has_all_parts);
             self.state = self.watch.state(&self.service, cluster);

@@ -126,7 +126,7 @@ impl Watch {
             now,
         );
         self.note_forwarded_ids(cluster.observations(), now);
-        let is_ready = has_all_parts && !is_throttled(service, activity, now);
+        let is_ready = has_all_parts && !is_throttled(service, activity, now) && !activity.awaits_syn;
         let can_work = is_ready && cluster.state().can_serve();
         if !can_work || is_disturbed {
             if is_ready && !is_disturbed && cluster.state().is_available() {

@@ -1,5 +1,6 @@
 //! What is tested: the cluster, the user's command, its input, and what is expected of it.
 
+pub(crate) mod hosts;
 pub(crate) mod names;
 mod service;
 mod setup;

@@ -22,6 +22,8 @@ const REFUSAL_INTERVAL: Micros = Micros(1_000_000);
 /// The instances that were ever started. They outlast a reset of the cluster, because a test does.
 pub(crate) struct Instances<'a> {
     program: Option<&'a Program>,
+    /// Whether they reach the brokers at the names and addresses of the simulated network.
+    pub use_hosts: bool,
     all: SortedMap<InstanceId, Instance>,
     /// The instance of each process so far. The last events of a process may be handled after its end.
     owners: SortedMap<ProcessId, InstanceId>,
@@ -53,8 +55,14 @@ pub(super) fn exit_of(exit: host::Exit) -> Exit {
 
 impl<'a> Instances<'a> {
     /// There must be a `program` if the scenario has a `service` step.
-    pub fn new(program: Option<&'a Program>) -> Instances<'a> {
-        Instances { program, all: SortedMap::new(), owners: SortedMap::new(), output_noted_at: Time::ZERO }
+    pub fn new(program: Option<&'a Program>, use_hosts: bool) -> Instances<'a> {
+        Instances {
+            program,
+            use_hosts,
+            all: SortedMap::new(),
+            owners: SortedMap::new(),
+            output_noted_at: Time::ZERO,
+        }
     }
 
     /// Notes how far the logs have come at the cluster's time `now`, unless that was done a moment ago.
@@ -115,6 +123,7 @@ impl<'a> Instances<'a> {
                 // In real time, only ports of its own show which instance has connected.
                 let addresses = match gateway.host.clock() {
                     Clock::Real => gateway.open_private()?,
+                    Clock::Virtual if self.use_hosts => gateway.open_hosts()?,
                     Clock::Virtual => gateway.addresses().clone(),
                 };
                 self.all.entry(id).or_insert(Instance {

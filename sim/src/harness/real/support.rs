@@ -285,7 +285,8 @@ impl Support<'_> {
             Age(_) => {
                 refuse_any(&[("with a service, the step `age`", self.ready.scenario().service().is_some())])
             }
-            Cut(_) | Heal(_) | Reset(_) | SlowLink(_) | Release(_) => Ok(()),
+            SlowLink(slow) => refuse_any(&[("the key `loss`", slow.loss.is_some())]),
+            Cut(_) | Heal(_) | Reset(_) | Release(_) => Ok(()),
             Hold(messages) | Drop(messages) => api(messages.api.as_deref()),
             Delay(delay) => api(delay.api.as_deref()),
             PowerOff(off) => {

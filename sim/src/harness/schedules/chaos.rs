@@ -12,7 +12,7 @@ use std::fmt;
 const EXPIRE_ON_EXIT: &str = "expire_on_exit";
 
 /// The kinds of random faults. Each but the last is the verb of a step that begins such a fault.
-pub(super) const KINDS: [&str; 37] = [
+pub(super) const KINDS: [&str; 39] = [
     "kill_instance",
     "stop_instance",
     "pause_instance",
@@ -29,6 +29,8 @@ pub(super) const KINDS: [&str; 37] = [
     "disk",
     "cut",
     "reset",
+    "slow_link",
+    "dns_outage",
     "hold",
     "delay",
     "drop",

@@ -12,6 +12,7 @@ use crate::harness::run_history::coverage::{Cell, Length, Point, Target};
 use kafka::ids::TopicPartition;
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
+use simulator::engine::net::link::CutKind;
 use simulator::language::grammar::step::Step;
 use simulator::trials::draw::Draw;
 use std::collections::BTreeSet;
@@ -83,7 +84,9 @@ impl Combinations<'_> {
         for (setback, api, brokers) in roles.into_iter().filter(|(.., brokers)| !brokers.is_empty()) {
             let broker = self.draw.of(14, &Vec::from_iter(brokers.iter().copied()));
             let steps = match setback {
-                Setback::LeaderCutOff => cut(link(&[CLIENTS], &[broker]), Direction::Both, span),
+                Setback::LeaderCutOff => {
+                    cut(link(&[CLIENTS], &[broker]), Direction::Both, CutKind::Silent, span)
+                }
                 _ => self.machines.kill(broker, span),
             };
             let cell = Cell::at(steps[0].verb(), Point::AtBroker, Target::Api(api));

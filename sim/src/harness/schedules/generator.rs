@@ -106,9 +106,9 @@ impl Generator {
         clock: Clock,
     ) -> Result<Option<Generator>, Problem> {
         let machines = match chaos.profile {
-            Profile::Cluster(profile) => Machines::new(profile, ready, &setup.era)?,
+            Profile::Cluster(profile) => Machines::new(profile, ready, &setup.era, clock)?,
             Profile::Application | Profile::Services => {
-                Machines::new(ClusterProfile::Everything, ready, &setup.era)?.without_blind_faults()
+                Machines::new(ClusterProfile::Everything, ready, &setup.era, clock)?.without_blind_faults()
             }
             Profile::None => return Ok(None),
         };

@@ -7,17 +7,22 @@ use super::candidate::Candidate;
 use super::circumstances::Usage;
 use super::steps::{self, CLIENTS, Direction, link, node, requests, restart};
 use super::theme::Theme;
+use crate::harness::plan::hosts;
 use crate::harness::run_history::coverage::{Cell, Point, Target};
+use crate::host::Clock;
 use kafka::era::{Era, Release};
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
 use simulator::language::check::eras::has_quorum;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::grammar::condition::Condition;
+use simulator::language::grammar::network::HostWord;
+use simulator::language::grammar::step::addresses::{DnsOutage, NewAddress};
 use simulator::language::grammar::step::{
-    Between, Delay, DiskStep, Fault as DiskFault, Messages, PowerOff, RunUntil, Step, SurvivesWord,
+    Between, Delay, DiskStep, Fault as DiskFault, Link, Messages, PowerOff, RunUntil, SlowLink, Step,
+    SurvivesWord,
 };
-use simulator::language::grammar::words::{Role, Span};
+use simulator::language::grammar::words::{Role, Share, Span};
 use simulator::language::syntax::problem::Problem;
 use simulator::trials::draw::Draw;
 use simulator::trials::profile::Profile as ClusterProfile;
@@ -41,6 +46,10 @@ enum Kind {
     /// The Fetch requests of one broker are held.
     HoldReplication,
     CutClients,
+    /// The link between the clients and one broker loses a share of its packets.
+    LosePackets,
+    /// DNS fails, and the clients must connect to one broker again.
+    DnsOutage,
     ResetClients,
     /// The requests of clients to one broker, or the responses, are delayed.
     DelayClients,
@@ -80,6 +89,8 @@ const WEIGHTS: &[(Kind, [u32; COLUMNS.len()])] = &[
     (Kind::CutBrokers, [0, 0, 5, 2, 0, 0, 0, 0]),
     (Kind::HoldReplication, [2, 2, 2, 2, 0, 0, 0, 0]),
     (Kind::CutClients, [0, 0, 4, 2, 3, 4, 0, 2]),
+    (Kind::LosePackets, [0, 0, 2, 0, 0, 2, 0, 0]),
+    (Kind::DnsOutage, [0, 0, 3, 2, 1, 3, 0, 1]),
     (Kind::ResetClients, [0, 0, 3, 2, 2, 4, 0, 2]),
     (Kind::DelayClients, [0, 0, 4, 2, 2, 4, 0, 2]),
     (Kind::DropResponses(ApiKey::Produce), [0, 0, 2, 3, 0, 6, 0, 3]),
@@ -103,14 +114,29 @@ pub(super) struct Machines {
     /// The KRaft controllers that are not also brokers.
     controllers: Vec<String>,
     has_zookeeper: bool,
+    /// Whether a broker may return at a new address, and become ready late. The scenario must have asked for addresses.
+    has_addresses: bool,
+    /// Whether the clients look up the brokers' names.
+    has_names: bool,
 }
 
 impl Machines {
     /// # Errors
     /// If the profile is about a feature that the cluster lacks.
-    pub fn new(profile: ClusterProfile, ready: &ValidScenario, era: &Era) -> Result<Machines, Problem> {
+    pub fn new(
+        profile: ClusterProfile,
+        ready: &ValidScenario,
+        era: &Era,
+        clock: Clock,
+    ) -> Result<Machines, Problem> {
         let has_zookeeper = !has_quorum(ready.scenario(), era);
+        let advertised = &ready.scenario().cluster.advertise;
+        let has_hosts = hosts::are_wanted(ready.scenario(), clock);
         let mut machines = Machines {
+            // A broker may be a controller too, which the others would never find at a new address.
+            has_addresses: (has_hosts || advertised.clients == Some(HostWord::Stable))
+                && advertised.controllers != Some(HostWord::Address),
+            has_names: has_hosts && matches!(advertised.clients, None | Some(HostWord::Name)),
             kinds: Vec::new(),
             brokers: ready.names.brokers.iter().map(|broker| broker.name.clone()).collect(),
             controllers: if has_zookeeper { Vec::new() } else { ready.names.controllers.clone() },
@@ -146,6 +172,7 @@ impl Machines {
             Kind::CutBrokers | Kind::HoldReplication => self.brokers.len() > 1,
             Kind::DropResponses(api) => api.newest_version(release).is_some(),
             Kind::MoveController => self.has_zookeeper,
+            Kind::DnsOutage => self.has_names,
             Kind::KillController | Kind::PauseController | Kind::IsolateController => {
                 !self.controllers.is_empty()
             }
@@ -157,8 +184,9 @@ impl Machines {
     pub fn candidates(&self, draw: Draw, name: &str, usage: &Usage) -> Vec<Candidate> {
         let mut all = Vec::new();
         for &(kind, weight) in &self.kinds {
-            let mut candidate =
-                Candidate::at_any_time(Theme::Cluster, weight, self.steps(kind, draw, name, usage));
+            let mut steps = self.steps(kind, draw, name, usage);
+            self.draw_way_back(&mut steps, draw);
+            let mut candidate = Candidate::at_any_time(Theme::Cluster, weight, steps);
             let at = |point, api| Cell::at(candidate.cell.kind, point, Target::Api(usage.counterpart(api)));
             candidate.cell = match kind {
                 Kind::DropResponses(api) => at(Point::WithoutResponse, api),
@@ -171,6 +199,18 @@ impl Machines {
         all
     }
 
+    /// Lets a broker that `steps` restart return at a new address, or become ready late, as a pod does.
+    fn draw_way_back(&self, steps: &mut [Step], draw: Draw) {
+        for step in steps.iter_mut().filter(|_| self.has_addresses) {
+            if let Step::Restart(restart) = step
+                && self.brokers.iter().any(|broker| restart.node == node(broker))
+            {
+                restart.address = (!draw.one_in(6, 3)).then_some(NewAddress::New);
+                restart.ready_after = draw.one_in(7, 3).then(|| Span(steps::seconds(draw.between(8, 2, 15))));
+            }
+        }
+    }
+
     fn steps(&self, kind: Kind, draw: Draw, name: &str, usage: &Usage) -> Vec<Step> {
         let index = draw.up_to(2, self.brokers.len() as u64 - 1) as usize;
         let broker = self.brokers[index].as_str();
@@ -179,8 +219,9 @@ impl Machines {
         let wait = || steps::wait(span);
         let named = |messages| Messages { name: Some(name.to_owned()), ..messages };
         let until_released = |rule| vec![rule, wait(), Step::Release(name.to_owned())];
-        let isolate =
-            |server: &str| steps::cut(link(&[server], &self.servers_but(server)), Direction::Both, span);
+        let cut = |link, direction| steps::cut(link, direction, steps::kind_of_cut(draw), span);
+        let isolate = |server: &str| cut(link(&[server], &self.servers_but(server)), Direction::Both);
+        let reset = || Step::Reset(Between { between: [node(CLIENTS), node(broker)] });
         let pause = |server: &str| vec![Step::Pause(node(server)), wait(), Step::Resume(node(server))];
         let restart_after = |stop: &[Step]| [stop, &[wait()], &restart(broker, self.has_zookeeper)].concat();
         let disk = |fault| Step::Disk(DiskStep { at: node(broker), fault });
@@ -203,13 +244,32 @@ impl Machines {
                 let distance = draw.between(3, 1, self.brokers.len() as u64 - 1) as usize;
                 let other = &self.brokers[(index + distance) % self.brokers.len()];
                 let direction = if draw.one_in(4, 2) { Direction::OneWay } else { Direction::Both };
-                steps::cut(link(&[broker], &[other]), direction, span)
+                cut(link(&[broker], &[other]), direction)
             }
             Kind::HoldReplication => until_released(Step::Hold(named(requests(ApiKey::Fetch, broker)))),
-            Kind::CutClients => steps::cut(link(&[CLIENTS], &[broker]), Direction::Both, span),
-            Kind::ResetClients => {
-                vec![Step::Reset(Between { between: [node(CLIENTS), node(broker)] }), wait()]
+            Kind::CutClients => match draw.up_to(4, 5) {
+                0 => cut(link(&[CLIENTS], &[broker]), Direction::OneWay),
+                1 => cut(link(&[broker], &[CLIENTS]), Direction::OneWay),
+                _ => cut(link(&[CLIENTS], &[broker]), Direction::Both),
+            },
+            Kind::LosePackets => {
+                let lose = |per_million| {
+                    let Link { from, to } = link(&[CLIENTS], &[broker]);
+                    let loss = Some(Share(per_million));
+                    Step::SlowLink(SlowLink {
+                        from,
+                        to,
+                        latency: None,
+                        jitter: None,
+                        bandwidth: None,
+                        loss,
+                        one_way: false,
+                    })
+                };
+                vec![lose(draw.of(3, &[20_000, 100_000, 300_000])), wait(), lose(0)]
             }
+            Kind::DnsOutage => vec![Step::DnsOutage(DnsOutage { span: Span(span) }), reset(), wait()],
+            Kind::ResetClients => vec![reset(), wait()],
             Kind::DelayClients => until_released(Step::Delay(Delay {
                 api: None,
                 from: Some(node(CLIENTS)),

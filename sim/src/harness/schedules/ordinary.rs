@@ -11,6 +11,7 @@ use crate::harness::run_history::coverage::{Cell, Length};
 use crate::host::Clock;
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
+use simulator::engine::net::link::CutKind;
 use simulator::language::grammar::step::{Respond, Step};
 
 /// The durations in seconds, each just above a default: `request.timeout.ms`; Java's `delivery.timeout.ms`; and
@@ -36,7 +37,7 @@ fn timeout(fault: &Fault, span: Micros) -> Option<Fault> {
 
 fn outage(fault: &Fault, span: Micros, brokers: &[&str]) -> Option<Fault> {
     denial(fault)?;
-    let steps = cut(link(&[CLIENTS], brokers), Direction::Both, span);
+    let steps = cut(link(&[CLIENTS], brokers), Direction::Both, CutKind::Silent, span);
     let cell = Cell { length: Length::BeyondTimeouts, ..Cell::at_any_time(steps[0].verb()) };
     Some(Fault { cell, steps: allowing_no_effect(steps), ..fault.clone() })
 }

@@ -2,7 +2,7 @@
 //! costs almost nothing.
 
 use super::candidate::Candidate;
-use super::steps::{CLIENTS, Direction, cut, link, seconds, to_instance, wait};
+use super::steps::{CLIENTS, Direction, cut, kind_of_cut, link, seconds, to_instance, wait};
 use super::theme::Theme;
 use crate::harness::run_history::coverage::Length;
 use kafka::time::Micros;
@@ -33,7 +33,11 @@ pub(super) fn candidates(
     }
     let pause = InstanceStep { span: Some(Span(span)), ..to_instance(draw.of(16, instances)) };
     let mut all = vec![
-        Candidate::at_any_time(Theme::Cluster, 6, cut(link(&[CLIENTS], &brokers), Direction::Both, span)),
+        Candidate::at_any_time(
+            Theme::Cluster,
+            6,
+            cut(link(&[CLIENTS], &brokers), Direction::Both, kind_of_cut(draw), span),
+        ),
         Candidate::at_any_time(Theme::Cluster, 2, vec![Step::PauseInstance(pause), wait(span)]),
     ];
     for candidate in &mut all {

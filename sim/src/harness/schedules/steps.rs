@@ -3,8 +3,11 @@
 use kafka::messages::ApiKey;
 use kafka::time::Micros;
 use simulator::base::real_programs::instance::InstanceId;
+use simulator::engine::net::link::CutKind;
+use simulator::language::grammar::network::Answer;
 use simulator::language::grammar::step::{Cut, InstanceStep, Link, Messages, Sentence, Skip, Step};
 use simulator::language::grammar::words::{Many, Role, Span};
+use simulator::trials::draw::Draw;
 
 /// The name of the node that stands for all real clients.
 pub const CLIENTS: &str = "clients";
@@ -46,10 +49,22 @@ pub enum Direction {
     Both,
 }
 
+/// Returns what a random cut does with a packet. Most real ones drop it.
+pub fn kind_of_cut(draw: Draw) -> CutKind {
+    use CutKind::{Proxy, Reset, Silent, Unreachable};
+    draw.of(5, &[Silent, Silent, Silent, Reset, Unreachable, Proxy])
+}
+
 /// Returns the steps that cut a link, and heal it after `span`.
-pub fn cut(link: Link, direction: Direction, span: Micros) -> Vec<Step> {
+pub fn cut(link: Link, direction: Direction, kind: CutKind, span: Micros) -> Vec<Step> {
     let Link { from, to } = link.clone();
-    let cut = Cut { one_way: direction == Direction::OneWay, ..Cut::between(from, to) };
+    let answer = match kind {
+        CutKind::Silent | CutKind::Proxy => None,
+        CutKind::Reset => Some(Answer::Reset),
+        CutKind::Unreachable => Some(Answer::Unreachable),
+    };
+    let proxy = kind == CutKind::Proxy;
+    let cut = Cut { one_way: direction == Direction::OneWay, answer, proxy, ..Cut::between(from, to) };
     vec![Step::Cut(cut), wait(span), Step::Heal(link)]
 }
 

@@ -248,7 +248,7 @@ fn in_inputs(runs: [&FinishedRun; 2]) -> Option<String> {
     let (index, inputs) = first_difference(all.clone(), |one, other| one == other)?;
     let [earlier, _] = all;
     let connected = earlier.take(index).filter_map(|(_, input)| match input {
-        Input::Service(ServiceEvent::Connects { instance, connection }) => Some((*connection, *instance)),
+        Input::Service(ServiceEvent::Connects { instance, connection, .. }) => Some((*connection, *instance)),
         _ => None,
     });
     let owners: SortedMap<u64, InstanceId> = connected.collect_map();
@@ -290,6 +290,7 @@ fn in_words((at, input): &(Time, Input), owners: &SortedMap<u64, InstanceId>) ->
         Input::Service(ServiceEvent::Connects { instance, .. }) => {
             format!("{instance} uses a new connection")
         }
+        Input::Service(ServiceEvent::UsesHosts) => "the brokers get their names".to_owned(),
         Input::Service(ServiceEvent::Listens { instance, .. }) => {
             format!("{instance} gets the addresses of a cluster")
         }

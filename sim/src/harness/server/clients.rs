@@ -2,6 +2,7 @@
 
 use crate::gateway::Gateway;
 use crate::gateway::authentication::{Checked, Gate, Users};
+use crate::gateway::hosts::address_at;
 use crate::harness::backend::{Input, ServiceEvent};
 use crate::host::ConnectionId;
 use bytes::Bytes;
@@ -12,6 +13,7 @@ use kafka::messages::sasl_authenticate::Progress;
 use kafka::time::Timestamp;
 use simulator::base::real_programs::instance::InstanceId;
 use std::collections::VecDeque;
+use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use tracing::trace;
 
@@ -21,6 +23,8 @@ const MOST_WARNINGS: usize = 20;
 pub(super) struct Connection {
     pub broker: BrokerId,
     pub instance: Option<InstanceId>,
+    /// The address to which it was made, if that is one of the simulated network.
+    at: Option<Ipv4Addr>,
     /// Whether the client has sent a frame, so that the cluster knows the connection.
     pub is_used: bool,
     /// The user that the client's certificate names.
@@ -39,12 +43,16 @@ impl<'a> Clients<'a> {
         Clients { connections: SortedMap::new(), gate: Gate::new(users), refusals: Vec::new() }
     }
 
-    pub fn open(&mut self, id: ConnectionId, broker: BrokerId, instance: Option<InstanceId>) {
+    pub fn open(&mut self, id: ConnectionId, (broker, ip): (BrokerId, IpAddr), instance: Option<InstanceId>) {
         if let Some(instance) = instance {
             trace!(connection = %id, "the connection belongs to {instance}");
         }
+        let at = match ip {
+            IpAddr::V4(ip) if ip.is_loopback() && address_at(ip).is_some() => Some(ip),
+            _ => None,
+        };
         let earlier =
-            self.connections.insert(id, Connection { broker, instance, is_used: false, certified: None });
+            self.connections.insert(id, Connection { broker, instance, at, is_used: false, certified: None });
         assert!(earlier.is_none(), "the connection {id} is opened once");
     }
 
@@ -75,7 +83,11 @@ impl<'a> Clients<'a> {
         };
         if !std::mem::replace(&mut connection.is_used, true) {
             if let Some(instance) = connection.instance {
-                inputs.push_back(Input::Service(ServiceEvent::Connects { instance, connection: id }));
+                inputs.push_back(Input::Service(ServiceEvent::Connects {
+                    instance,
+                    connection: id,
+                    at: connection.at,
+                }));
             }
             if let Some(user) = connection.certified.take() {
                 inputs.push_back(Input::Certified { connection: id, user });

@@ -4,7 +4,7 @@ use super::main_loop::{End, MainLoop, Shared};
 use super::options::{Event, Options, Stopped};
 use crate::gateway::Gateway;
 use crate::harness::backend::Cluster;
-use crate::harness::plan::{ServicePlan, Setup};
+use crate::harness::plan::{ServicePlan, Setup, hosts};
 use crate::harness::processes::Instances;
 use crate::harness::run_history::{ClusterHistory, Recording};
 use crate::harness::schedules::Injector;
@@ -29,12 +29,14 @@ pub(crate) fn serve<'a>(
     assert_eq!(setup.resets, 0, "the clusters of a session file are counted from its start");
     let service = ServicePlan::of(ready);
     assert_eq!(service.is_some(), options.program.is_some(), "the `service` step starts the program");
+    let system = options.program.map(|program| &*program.system);
+    let use_hosts = hosts::are_used(ready, gateway.host.clock(), system, setup.has_tls)?;
     let mut writer =
         options.record.as_ref().map(|path| Writer::create(path, options.record_limit)).transpose()?;
     setup.addresses = gateway.addresses().brokers.iter().cloned().collect_btree_map();
     let mut shared = Shared {
         gateway,
-        instances: Instances::new(options.program),
+        instances: Instances::new(options.program, use_hosts),
         service,
         options,
         report,
@@ -91,7 +93,7 @@ pub(crate) fn serve_once<'a>(
     options: &'a Options<'a>,
     report: &'a mut dyn FnMut(Event<'_>),
 ) -> Result<Stopped, Problem> {
-    let instances = Instances::new(options.program);
+    let instances = Instances::new(options.program, false);
     let mut shared =
         Shared { gateway, instances, service: ServicePlan::of(ready), options, report, resetter: None };
     let (end, ..) = MainLoop::new(&mut shared, cluster, None).run();

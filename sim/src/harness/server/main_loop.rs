@@ -22,7 +22,7 @@ use crate::harness::run_history::coverage::Coverage;
 use crate::harness::run_history::{ClusterHistory, Ending, Fault, has_fault};
 use crate::harness::schedules::{Injector, Opportunity, Service, steps};
 use crate::harness::system::{Driver, Proceeded, Scope, Status};
-use crate::host::{Clock, ConnectionId, Signal, Stop};
+use crate::host::{Clock, ConnectionId, Reach, Signal, Stop};
 use crate::input::secrets::without_secrets;
 use hyper::StatusCode;
 use kafka::collections::{SortedMap, SortedSet};
@@ -104,6 +104,7 @@ impl<'run, 'a> MainLoop<'run, 'a> {
         injector: Option<Injector<'a>>,
     ) -> MainLoop<'run, 'a> {
         let system = shared.options.program.zip(shared.service.clone().filter(ServicePlan::is_system));
+        let uses_hosts = shared.instances.use_hosts.then_some(ServiceEvent::UsesHosts);
         MainLoop {
             system: system.map(|(program, plan)| Driver::new(program, plan, shared.options.scope)),
             supervision: Supervision::start(shared.service.as_ref(), cluster),
@@ -118,7 +119,7 @@ impl<'run, 'a> MainLoop<'run, 'a> {
             is_announced: false,
             introduced: SortedSet::new(),
             arrived: VecDeque::new(),
-            inputs: (shared.options.groundwork)().into_iter().map(Input::Service).collect(),
+            inputs: uses_hosts.into_iter().chain((shared.options.groundwork)()).map(Input::Service).collect(),
             next_idle_check: Time::ZERO,
             skips_to: Time::ZERO,
             last_list: 0,
@@ -289,6 +290,7 @@ impl<'run, 'a> MainLoop<'run, 'a> {
             is_random: self.injector.is_some(),
             with_fault: self.fault_list.is_some(),
             with_recovery: self.recovery_list.is_some(),
+            awaits_syn: self.shared.gateway.host.awaits_syn(),
             system: self.system.as_ref().map_or(Status::default(), Driver::status),
         };
         match conductor.next(self.cluster, &self.supervision, busy) {
@@ -410,7 +412,7 @@ impl<'run, 'a> MainLoop<'run, 'a> {
                 let instances = &self.shared.instances;
                 match instances.owner(address, process) {
                     Some(instance) if instances.is_killed(instance) => self.shared.gateway.close(connection),
-                    instance => self.clients.open(connection, broker, instance),
+                    instance => self.clients.open(connection, (broker, address.ip()), instance),
                 }
             }
             Message::Certified { connection, user } => self.clients.on_certified(connection, user),
@@ -512,10 +514,16 @@ impl<'run, 'a> MainLoop<'run, 'a> {
                 self.clients.close(connection, gateway);
                 self.warn_of(refusal);
             }
-            Output::Listening { broker, accepts } => {
-                gateway.set_accepting(broker, accepts);
+            Output::Listening { broker, reach } => {
+                gateway.set_reach(broker, reach);
                 // The cluster closes only the connections that it knows.
-                self.close_all(|connection| !accepts && !connection.is_used && connection.broker == broker);
+                self.close_all(|it| reach == Reach::Refused && !it.is_used && it.broker == broker);
+            }
+            Output::Address { ip, broker, reach } => gateway.set_host(ip, broker, reach),
+            Output::Records(records) => {
+                if let Err(error) = gateway.host.set_records(records) {
+                    self.end = Some(End::Failed(Problem::new(format!("the names cannot be set: {error}"))));
+                }
             }
             Output::Skipping { until } => self.skips_to = self.skips_to.max(until),
             Output::StepsDone { id, outcome } => self.on_list_done(id, outcome),

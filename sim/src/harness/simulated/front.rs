@@ -2,13 +2,17 @@
 //! outputs.
 
 use super::heartbeats::Heartbeats;
+use super::ways_in::{Hosts, advertised_by, reach_of};
 use crate::gateway::authentication::{Login, Protocol};
+use crate::gateway::hosts::address_at;
 use crate::harness::backend::{Output, Requested};
 use crate::harness::observe::observer::{LONG_WAIT, ServiceObserver};
 use crate::harness::plan::Setup;
 use crate::harness::run_history::conduct::Trouble;
+use crate::host::Reach;
 use bytes::Bytes;
 use kafka::collections::Collect;
+use kafka::endpoint;
 use kafka::error::ErrorCode;
 use kafka::ids::{BrokerId, ConnectionId, NodeId};
 use kafka::messages::sasl_authenticate::{Claim, Progress, SaslAuthenticateRequest};
@@ -43,22 +47,25 @@ pub(super) struct Front<'a> {
     translator: Translator,
     /// The addresses that brokers advertise to each instance, and under `None` to all other clients.
     listeners: BTreeMap<Option<InstanceId>, BTreeMap<BrokerId, Address>>,
-    /// The instance of each real connection whose first frame is about to arrive.
-    connecting: BTreeMap<u64, InstanceId>,
+    /// `None` unless the instances use the hosts of the simulated network in place of their `listeners`.
+    hosts: Option<Hosts>,
+    /// The instance of each real connection whose first frame is about to arrive, and the address that it has used if
+    /// that is one of the simulated network.
+    connecting: BTreeMap<u64, (InstanceId, Option<endpoint::Address>)>,
     /// The user in the certificate of each real connection whose first frame is about to arrive.
     certified: BTreeMap<u64, Arc<str>>,
     /// The simulated connection of each real connection that has sent a frame.
     simulated: BTreeMap<u64, ConnectionId>,
     connections: BTreeMap<ConnectionId, Connection>,
     pub heartbeats: Heartbeats,
-    /// Whether each broker accepts connections, as last reported.
-    listening: BTreeMap<BrokerId, bool>,
+    /// What each broker's port does with a new connection, as last reported.
+    listening: BTreeMap<BrokerId, Reach>,
     pub service: Option<ServiceObserver>,
     /// The number of responses that have denied a request, or refused a login.
     pub denials: u64,
     /// The end of the last `skip` step. Clients stand still until then, so that time does not make a connection idle.
     skipped_to: Time,
-    /// When a broker's port has last refused connections.
+    /// When a broker's port has last accepted no connections.
     refused_at: Option<Time>,
 }
 
@@ -103,11 +110,12 @@ impl<'a> Front<'a> {
             translator,
             certified: BTreeMap::new(),
             listeners: [(None, setup.addresses.clone())].into_iter().collect_btree_map(),
+            hosts: None,
             connecting: BTreeMap::new(),
             simulated: BTreeMap::new(),
             connections: BTreeMap::new(),
             heartbeats: Heartbeats::default(),
-            listening: setup.addresses.keys().map(|broker| (*broker, true)).collect_btree_map(),
+            listening: setup.addresses.keys().map(|broker| (*broker, Reach::Open)).collect_btree_map(),
             service,
             denials: 0,
             skipped_to: Time::ZERO,
@@ -120,6 +128,15 @@ impl<'a> Front<'a> {
         let addresses = ports.into_iter().map(|port| (Ipv4Addr::LOCALHOST.to_string().into(), port));
         self.listeners
             .insert(Some(instance), self.listening.keys().copied().zip(addresses).collect_btree_map());
+    }
+
+    /// Lets the instances reach the brokers at the names and addresses of the simulated network.
+    pub fn use_hosts(&mut self, world: &World) {
+        self.hosts.insert(Hosts::default()).report(world, &mut self.outputs);
+    }
+
+    pub fn has_hosts(&self) -> bool {
+        self.hosts.is_some()
     }
 
     pub fn set_memory_full(&mut self, is_full: bool) {
@@ -167,16 +184,19 @@ impl<'a> Front<'a> {
         idle.len()
     }
 
-    pub fn on_connecting(&mut self, real: u64, instance: InstanceId) {
-        self.connecting.insert(real, instance);
+    pub fn on_connecting(&mut self, real: u64, instance: InstanceId, at: Option<Ipv4Addr>) {
+        self.connecting.insert(real, (instance, at.and_then(address_at)));
     }
 
     pub fn on_certified(&mut self, real: u64, user: Arc<str>) {
         self.certified.insert(real, user);
     }
 
-    /// Makes the translator advertise the addresses that `instance` uses.
-    fn advertise_to(&mut self, instance: Option<InstanceId>) {
+    /// Makes the translator advertise the addresses that `instance` uses, for what has arrived.
+    fn advertise_to(&mut self, instance: Option<InstanceId>, event: &ExternalEvent, world: &World) {
+        if let (Some(_), Some(_), ExternalEvent::Response(_, response)) = (&self.hosts, instance, event) {
+            return self.translator.set_addresses(&advertised_by(response, world));
+        }
         self.translator.set_addresses(self.listeners.get(&instance).unwrap_or(&self.listeners[&None]));
     }
 
@@ -279,9 +299,12 @@ impl<'a> Front<'a> {
         }
         let ends = (world.external_node(client_id), broker);
         let user = self.certified.remove(&real);
-        let simulated = world.connect_external(ends.0, broker, user.clone());
+        let (instance, address) = self.connecting.remove(&real).unzip();
+        // A port of the gateway is like a stable address.
+        let of_machine = address.flatten().filter(|at| matches!(at, endpoint::Address::Machine(_)));
+        let address = of_machine.unwrap_or(endpoint::Address::Stable(broker));
+        let simulated = world.connect_external_at(address, ends, user.clone());
         self.simulated.insert(real, simulated);
-        let instance = self.connecting.remove(&real);
         if let Some(instance) = instance {
             world.programs.instances.on_connected(simulated, instance);
         }
@@ -374,7 +397,7 @@ impl<'a> Front<'a> {
 
     pub fn on_arrival(&mut self, world: &mut World, event: ExternalEvent) {
         let (ExternalEvent::Response(simulated, _) | ExternalEvent::Closed(simulated)) = event;
-        self.advertise_to(world.programs.instances.of_connection(simulated));
+        self.advertise_to(world.programs.instances.of_connection(simulated), &event, world);
         let Some(&Connection { real, instance, .. }) = self.connections.get(&simulated) else {
             return self.heartbeats.on_arrival(&event);
         };
@@ -466,13 +489,16 @@ impl<'a> Front<'a> {
     }
 
     pub fn report_ports(&mut self, world: &World) {
+        if let Some(hosts) = &mut self.hosts {
+            hosts.report(world, &mut self.outputs);
+        }
         for (broker, node) in world.nodes.broker_nodes().take(self.listening.len()) {
-            let accepts = !world.refuses_clients(node);
-            if !accepts {
+            let reach = reach_of(world, endpoint::Address::Stable(node));
+            if reach != Reach::Open {
                 self.refused_at = Some(world.now());
             }
-            if self.listening.insert(broker, accepts) != Some(accepts) {
-                self.outputs.push_back(Output::Listening { broker, accepts });
+            if self.listening.insert(broker, reach) != Some(reach) {
+                self.outputs.push_back(Output::Listening { broker, reach });
             }
         }
     }

@@ -5,6 +5,8 @@ use kafka::collections::Collect;
 use kafka::group::metadata::GroupState;
 use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
 use simulator::base::nodes::{Process, Status};
+use simulator::engine::net::connection::OpenerEnd;
+use simulator::engine::packet::Direction;
 use simulator::programs::Programs;
 use simulator::runner::live::LiveRun;
 use simulator::runner::observe::ClusterView;
@@ -112,11 +114,21 @@ impl ClusterState for LiveRun<'_> {
 
     fn has_blocked_link(&self) -> bool {
         let network = &self.world().kernel.network;
-        network.links.any_cut() || network.rules.is_holding()
+        !network.is_whole(self.world().now()) || network.rules.is_holding()
     }
 
     fn has_half_open_request(&self) -> bool {
         self.world().has_half_open_request()
+    }
+
+    fn awaits_retransmission(&self) -> bool {
+        let world = self.world();
+        world.kernel.network.connections.all().any(|connection| {
+            let has_timer = |direction| connection.retransmission(direction).is_some();
+            (has_timer(Direction::Forward) || has_timer(Direction::Backward))
+                && connection.opener_end == OpenerEnd::Open
+                && world.nodes.is_external(connection.opener)
+        })
     }
 
     fn awaits_ended_process(&self) -> bool {

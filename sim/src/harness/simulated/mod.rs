@@ -33,6 +33,7 @@ mod snapshot;
 mod state;
 pub(crate) mod story;
 mod traffic;
+mod ways_in;
 pub(crate) mod why;
 
 pub(super) use live::Simulated;

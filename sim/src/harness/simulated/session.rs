@@ -6,11 +6,11 @@
 use super::front::Front;
 use super::snapshot::Snapshot;
 use crate::harness::backend::{
-    Advanced, ClusterState, Decision, Input, Output, ServiceEvent, Stepped, SystemEvent,
+    Advanced, ClusterState, Decision, Input, ListError, Output, ServiceEvent, Stepped, Steps, SystemEvent,
 };
 use crate::harness::explain::{stall, story_of_transfer};
 use crate::harness::observe::observer::{ServiceObserver, topics_of};
-use crate::harness::plan::{ServicePlan, Setup};
+use crate::harness::plan::{ServicePlan, Setup, hosts};
 use crate::harness::run_history::{Ending, Observations, ServiceHistory};
 use crate::input::step_list::parse_list;
 use kafka::time::Time;
@@ -124,7 +124,10 @@ impl<'a> Session<'a> {
         }
         match event {
             ServiceEvent::Listens { instance, ports } => self.front.set_ports(instance, ports),
-            ServiceEvent::Connects { instance, connection } => self.front.on_connecting(connection, instance),
+            ServiceEvent::Connects { instance, connection, at } => {
+                self.front.on_connecting(connection, instance, at)
+            }
+            ServiceEvent::UsesHosts => self.front.use_hosts(world),
             ServiceEvent::Exits { instance, exit } => {
                 world.hash_of_service(exit.to_string().as_bytes());
                 self.front.on_exit(instance, self.state().is_available(), self.run.world());
@@ -193,6 +196,22 @@ impl<'a> Session<'a> {
         if is_stage {
             self.proceed();
         }
+    }
+
+    fn post(&mut self, id: u64, steps: Steps) {
+        // The run reports a list that cannot be parsed. Random faults are drawn to suit the clients.
+        if let Steps::Written(json) = &steps
+            && !self.front.has_hosts()
+            && let Ok(list) = parse_list(json)
+            && let Err(problem) = hosts::check_posted(&list.scenario.steps, self.ready.scenario())
+        {
+            return self
+                .front
+                .outputs
+                .push_back(Output::StepsDone { id, outcome: Err(ListError::Invalid(problem)) });
+        }
+        self.run.post(id, steps);
+        self.proceed();
     }
 
     /// Executes the steps that are due.
@@ -286,10 +305,7 @@ impl Stepped for Session<'_> {
             }
             Input::Certified { connection, user } => self.front.on_certified(connection, user),
             Input::Closed { connection } => self.front.on_closed(world, connection),
-            Input::Steps { id, steps } => {
-                self.run.post(id, steps);
-                self.proceed();
-            }
+            Input::Steps { id, steps } => self.post(id, steps),
             Input::Report { json } => {
                 let outcome = world.report_application(&json);
                 if let (Some(service), Ok(())) = (&mut self.front.service, &outcome) {

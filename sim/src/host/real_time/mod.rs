@@ -8,7 +8,7 @@ mod network;
 pub(crate) mod processes;
 mod socket;
 
-use super::interface::{Clock, ConnectionId, Container, Event, Host, ProcessEvent, ProcessId, Signal};
+use super::interface::{Clock, ConnectionId, Container, Event, Host, ProcessEvent, ProcessId, Reach, Signal};
 use bytes::Bytes;
 use network::Network;
 use processes::Process;
@@ -130,8 +130,8 @@ impl Host for RealHost {
         self.network.listen(address)
     }
 
-    fn set_accepting(&mut self, address: SocketAddr, accepts: bool) {
-        self.network.set_accepting(address, accepts);
+    fn set_reach(&mut self, address: SocketAddr, reach: Reach) {
+        self.network.set_reach(address, reach);
     }
 
     fn send(&mut self, connection: ConnectionId, pieces: Vec<Bytes>) {

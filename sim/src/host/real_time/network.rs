@@ -1,13 +1,13 @@
 //! The real ports and connections of a host, which one thread serves in turns.
 
 use super::socket::{Incoming, Socket};
-use crate::host::interface::{ConnectionId, Event};
+use crate::host::interface::{ConnectionId, Event, Reach};
 use mio::net::TcpListener;
 use mio::{Events, Interest, Poll, Token};
-use socket2::{Domain, Type};
+use socket2::{Domain, SockRef, Type};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::{self, ErrorKind};
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::task::{Wake, Waker};
 use std::time::Duration;
@@ -17,6 +17,12 @@ const RETRY: Duration = Duration::from_millis(50);
 
 /// The length of the queue of connections that are not accepted yet.
 const BACKLOG: i32 = 1024;
+
+/// How long a connection on loopback may take before its SYN counts as dropped.
+const HANDSHAKE: Duration = Duration::from_millis(20);
+
+/// The most connections that are made to fill the shortest queue. Linux needs one.
+const MOST_FILLERS: usize = 8;
 
 /// The most bytes that are read from one connection in one turn.
 const LARGEST_READ: usize = 256 << 10;
@@ -45,6 +51,8 @@ enum Port {
     Accepting(TcpListener),
     /// The address stays bound if possible, so that no other program takes it.
     Refusing(Option<socket2::Socket>),
+    /// The socket listens, and these connections fill its queue, so that the system drops each SYN.
+    Silent(TcpListener, Vec<TcpStream>),
     /// The port must accept connections, but could not be opened again yet.
     Reopening,
 }
@@ -71,6 +79,21 @@ fn open(socket: socket2::Socket, poll: &Poll) -> io::Result<TcpListener> {
     let mut listener = TcpListener::from_std(socket.into());
     poll.registry().register(&mut listener, PORTS, Interest::READABLE)?;
     Ok(listener)
+}
+
+/// Shortens the queue of a listener, and fills it with connections of this process.
+fn silence(listener: TcpListener, mut address: SocketAddr) -> Port {
+    if address.ip().is_unspecified() {
+        address.set_ip(if address.is_ipv6() {
+            Ipv6Addr::LOCALHOST.into()
+        } else {
+            Ipv4Addr::LOCALHOST.into()
+        });
+    }
+    // macOS takes the length 0 for its default.
+    SockRef::from(&listener).listen(i32::from(!cfg!(target_os = "linux"))).ok();
+    let fillers = std::iter::from_fn(|| TcpStream::connect_timeout(&address, HANDSHAKE).ok());
+    Port::Silent(listener, fillers.take(MOST_FILLERS).collect())
 }
 
 impl Network {
@@ -102,21 +125,40 @@ impl Network {
         Ok(address)
     }
 
-    pub fn set_accepting(&mut self, address: SocketAddr, accepts: bool) {
-        let port = match self.ports.remove(&address).expect("the address is one of `listen`") {
-            Port::Refusing(socket) if accepts => {
-                let listener = socket.and_then(|socket| open(socket, &self.poll).ok());
-                self.are_ports_due = true;
-                listener.map_or(Port::Reopening, Port::Accepting)
-            }
-            port @ (Port::Accepting(_) | Port::Reopening) if !accepts => {
+    pub fn set_reach(&mut self, address: SocketAddr, reach: Reach) {
+        let old = self.ports.remove(&address).expect("the address is one of `listen`");
+        let port = match (old, reach) {
+            (port @ Port::Refusing(_), Reach::Refused | Reach::Unreachable)
+            | (port @ Port::Silent(..), Reach::Silent(_) | Reach::Held) => port,
+            (port, Reach::Refused | Reach::Unreachable) => {
                 // A socket cannot stop listening, so a new one takes its address.
                 drop(port);
                 Port::Refusing(bind(address).ok())
             }
-            unchanged => unchanged,
+            (port, Reach::Open | Reach::Vacant(_)) => {
+                self.listener_of(port).map_or(Port::Reopening, Port::Accepting)
+            }
+            (port, Reach::Silent(_) | Reach::Held) => {
+                self.listener_of(port).map_or(Port::Reopening, |listener| silence(listener, address))
+            }
         };
+        self.are_ports_due = true;
         self.ports.insert(address, port);
+    }
+
+    /// Returns the socket of a port as one that accepts connections, unless the port has none.
+    fn listener_of(&self, port: Port) -> Option<TcpListener> {
+        match port {
+            Port::Accepting(listener) => Some(listener),
+            Port::Refusing(socket) => open(socket?, &self.poll).ok(),
+            Port::Silent(listener, fillers) => {
+                // The owner gets these as connections that end without a byte.
+                drop(fillers);
+                SockRef::from(&listener).listen(BACKLOG).ok()?;
+                Some(listener)
+            }
+            Port::Reopening => None,
+        }
     }
 
     pub fn has_unsent(&self, id: ConnectionId) -> bool {

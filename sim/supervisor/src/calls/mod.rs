@@ -3,6 +3,7 @@
 mod addresses;
 mod call;
 mod children;
+mod connect;
 mod decode;
 mod fifos;
 mod futex;
@@ -141,7 +142,7 @@ impl Supervisor {
             Call::Socket(fd, call) => self.use_socket(thread, fd, call),
             Call::Path(call) => self.use_path(thread, call),
             Call::Sync(call) => self.sync(thread, call),
-            Call::Stat { result, is_statx, .. } => self.stat(thread, result, is_statx),
+            Call::Stat { path, result, is_statx } => self.stat(thread, path, result, is_statx),
             Call::Signal(call) => self.use_signals(thread, call),
             Call::WaitForChild(wait) => self.wait_for_child(thread, wait),
             Call::Lock(call) => self.wait_for_lock(thread, call),

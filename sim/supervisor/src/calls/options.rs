@@ -17,6 +17,7 @@ const LONGEST_VALUE: usize = 1024;
 
 /// The first field of `struct tcp_info`.
 const ESTABLISHED: u8 = 1;
+const SYN_SENT: u8 = 2;
 const LISTENING: u8 = 10;
 
 const SUCCESS: Handled = Ok(Outcome::Free(Next::Return(0)));
@@ -101,6 +102,7 @@ impl Supervisor {
             match socket.state {
                 State::Unconnected | State::ShutDown => {}
                 State::Listening { .. } => *state = LISTENING,
+                State::Connecting { .. } => *state = SYN_SENT,
                 State::Connected { .. } => *state = ESTABLISHED,
             }
         }

@@ -39,10 +39,13 @@ impl Supervisor {
         inode: u64,
         peer: SocketAddr,
     ) -> Handled {
-        if self.config.is_isolated {
-            self.caveats.insert(Caveat::Isolated(OutsideServer::Internet(peer)));
+        let is_hidden = self.network.hides_name_server(peer);
+        if self.config.is_isolated || is_hidden {
+            if !is_hidden {
+                self.caveats.insert(Caveat::Isolated(OutsideServer::Internet(peer)));
+            }
             let descriptor = self.copied_descriptor(thread, fd)?;
-            return Ok(self.refuse_connection(inode, &descriptor));
+            return Ok(self.fail_connection(inode, &descriptor, Errno::ECONNREFUSED));
         }
         // On this machine, the refusal by a closed port comes at once, and is no use of a server.
         if !is_of_this_machine(peer.ip()) {

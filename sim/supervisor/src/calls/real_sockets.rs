@@ -186,6 +186,9 @@ impl Supervisor {
         let mut translations = Vec::new();
         for &address in all {
             let outside = match address.read(thread.tracee)? {
+                Named::Internet(peer) if self.network.hides_name_server(peer) => {
+                    return Err(Failed::Call(Errno::ECONNREFUSED));
+                }
                 Named::Internet(peer) => {
                     let real_port = self.network.udp.destination(thread.container, peer.port());
                     match real_port.filter(|_| is_of_this_machine(peer.ip()) && udp_address(socket).is_some())

@@ -3,7 +3,8 @@
 use super::outcome::{Handled, Outcome};
 use crate::Supervisor;
 use crate::files::file_times::RealState;
-use crate::linux::raw::Address;
+use crate::linux::raw::{Address, RawCall};
+use crate::network::HOSTS_FILE;
 use crate::state::clocks::{Clock, NANOS_PER_SECOND, Unit};
 use crate::state::identity::{Identity, Of};
 use crate::state::{FileId, Next, Thread};
@@ -73,9 +74,19 @@ fn replace_owner(bytes: &mut [u8], layout: &Layout, identity: &Identity) -> bool
 
 impl Supervisor {
     /// Handles a call that writes a `struct stat` or `struct statx` to `address`.
-    pub(super) fn stat(&mut self, thread: &Thread, address: Address, is_statx: bool) -> Handled {
+    pub(super) fn stat(
+        &mut self,
+        thread: &Thread,
+        path: Address,
+        address: Address,
+        is_statx: bool,
+    ) -> Handled {
         let layout = if is_statx { &STATX } else { &STAT };
-        if self.execute(thread)? == 0
+        let result = match self.call_for_hosts_file(thread, path) {
+            Some(call) => self.execute_as(thread, call)?,
+            None => self.execute(thread)?,
+        };
+        if result == 0
             && let Ok(mut bytes) = thread.tracee.bytes(address, layout.length)
         {
             let has_new_times = self.replace_times(&mut bytes, layout, is_statx);
@@ -86,6 +97,18 @@ impl Supervisor {
             }
         }
         Ok(Outcome::Free(Next::Continue))
+    }
+
+    /// If a call examines `/etc/hosts` while the run's names change, returns it with the file that has those. Go's
+    /// resolver reads the file again only if its time or its size is new.
+    fn call_for_hosts_file(&self, thread: &Thread, path: Address) -> Option<RawCall> {
+        let has_records = !self.network.records.is_empty() && !self.groups[&thread.group].is_in_image;
+        let file = self.network.hosts_file.as_ref().filter(|_| has_records && !path.is_null())?;
+        thread.tracee.path(path).ok().filter(|name| name == HOSTS_FILE)?;
+        thread.tracee.write(thread.scratch(), file.as_bytes_with_nul()).ok()?;
+        let mut call = thread.call.registers.call();
+        *call.arguments.iter_mut().find(|argument| **argument == path.0)? = thread.scratch().0;
+        Some(call)
     }
 
     /// Replaces the times that the kernel has set during the run. Returns whether there are any.

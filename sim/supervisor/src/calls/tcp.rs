@@ -1,25 +1,22 @@
 //! Makes the Unix sockets of the run's network behave as TCP sockets on loopback.
 
-use super::addresses::{loopback, unspecified};
+use super::addresses::unspecified;
 use super::call::{Buffers, Direction, MessageHeader, SizedResult, SocketCall, Transfer};
 use super::io::has_only_bytes;
 use super::options::inherit_options;
 use super::outcome::{Failed, Handled, Outcome, error};
+use crate::Supervisor;
 use crate::linux::raw::{FdNumber, raw_call};
 use crate::linux::tracee::Gone;
-use crate::network::{Binding, Destination, Link, Route, Socket, State, is_of_this_machine};
+use crate::network::{Binding, Destination, Link, Socket, State, is_of_this_machine};
 use crate::state::descriptors::{Descriptor, Kind};
 use crate::state::{Next, Thread};
-use crate::{Event, Supervisor, Time};
 use nix::errno::Errno;
 use nix::sys::socket::{self, Backlog, UnixAddr, getsockopt, sockopt};
 use std::collections::VecDeque;
 use std::mem::offset_of;
 use std::net::SocketAddr;
 use std::rc::Rc;
-
-/// The time that bytes take between two processes. Within one process they arrive at once, as the program may expect.
-const LATENCY: std::ops::Range<Time> = 10..100;
 
 /// The bits of a socket's type that are not flags.
 const TYPE_MASK: i32 = 0xf;
@@ -61,7 +58,7 @@ impl Supervisor {
     }
 
     /// Returns a copy of a TCP socket. Fetching it takes a free descriptor in the program for a moment.
-    fn copied_socket(&mut self, thread: &Thread, fd: FdNumber) -> Result<Rc<Descriptor>, Failed> {
+    pub(super) fn copied_socket(&mut self, thread: &Thread, fd: FdNumber) -> Result<Rc<Descriptor>, Failed> {
         match self.copied_descriptor(thread, fd) {
             Err(Failed::LeftToKernel) => Err(Failed::Call(Errno::EMFILE)),
             other => other,
@@ -87,7 +84,7 @@ impl Supervisor {
             SocketCall::Accept { peer, flags } => self.accept(thread, fd, inode, peer, flags),
             SocketCall::Shutdown { how } => self.shut_down(thread, inode, how),
             SocketCall::OwnName(result) => {
-                let local = socket.link().map(|link| link.local).or(socket.local);
+                let local = socket.own_address();
                 result.write_address(tracee, local.unwrap_or(unspecified(socket.is_v6)), socket.is_v6)?;
                 Ok(Outcome::Free(Next::Return(0)))
             }
@@ -114,7 +111,7 @@ impl Supervisor {
     ) -> Result<(), Failed> {
         let descriptor = self.copied_socket(thread, fd)?;
         let socket = self.network.socket(inode);
-        if socket.local.is_some() || socket.link().is_some() {
+        if socket.own_address().is_some() {
             return Err(Failed::Call(Errno::EINVAL));
         }
         if !is_of_this_machine(address.ip()) {
@@ -126,7 +123,7 @@ impl Supervisor {
             address.set_port(self.network.ports.assign()?);
         }
         let group = &self.groups[&thread.group];
-        let is_reserved = self.network.owner_ports.contains_key(&Destination::on_loopback(address).address);
+        let is_reserved = self.network.owner_ports.contains(&Destination::on_loopback(address).address);
         if is_reserved && !group.is_in_image {
             return Err(Failed::Call(Errno::EADDRINUSE));
         }
@@ -154,7 +151,9 @@ impl Supervisor {
         match socket.state {
             State::Unconnected => {}
             State::Listening { .. } => return DONE,
-            State::Connected { .. } | State::ShutDown => return Err(Failed::Call(Errno::EINVAL)),
+            State::Connecting { .. } | State::Connected { .. } | State::ShutDown => {
+                return Err(Failed::Call(Errno::EINVAL));
+            }
         }
         if socket.local.is_none() {
             let any = unspecified(socket.is_v6);
@@ -167,147 +166,6 @@ impl Supervisor {
         self.network.socket(inode).state =
             State::Listening { process: thread.process, backlog: VecDeque::new() };
         DONE
-    }
-
-    fn connect(&mut self, thread: &Thread, fd: FdNumber, inode: u64, mut peer: SocketAddr) -> Handled {
-        let descriptor = self.copied_socket(thread, fd)?;
-        let socket = self.network.socket(inode);
-        // The call that follows one in progress reports how that has ended.
-        if let Some(errno) = socket.error.take() {
-            return Err(Failed::Call(errno));
-        }
-        match &mut socket.state {
-            State::Unconnected => {}
-            State::Connected { is_in_progress: is_in_progress @ true, .. } => {
-                *is_in_progress = false;
-                return DONE;
-            }
-            State::Connected { .. } | State::Listening { .. } | State::ShutDown => {
-                return Err(Failed::Call(Errno::EISCONN));
-            }
-        }
-        if peer.ip().is_unspecified() {
-            peer.set_ip(loopback(peer.is_ipv6()));
-        }
-        let Some(destination) = self.network.destination(&self.groups[&thread.group], peer) else {
-            return self.connect_outside(thread, fd, inode, peer);
-        };
-        let destination = self.resolve_pool(thread, destination);
-        let Some(link) = self.establish(thread, inode, &descriptor, peer, destination)? else {
-            let address = destination.address;
-            if self.network.owner_ports.contains_key(&address)
-                || self.network.relayed_ports.contains_key(&address)
-            {
-                self.events.push_back(Event::Refused { address, group: thread.group });
-            }
-            return Ok(self.refuse_connection(inode, &descriptor));
-        };
-        self.network.connections.set_socket(link.connection, &descriptor);
-        let is_in_progress = !descriptor.is_blocking();
-        self.network.socket(inode).state = State::Connected { link, is_in_progress };
-        self.apply_linger(inode);
-        report_change(&descriptor);
-        if is_in_progress { Ok(Outcome::Done(error(Errno::EINPROGRESS))) } else { DONE }
-    }
-
-    /// Replaces the address of the pool by that of a member.
-    fn resolve_pool(&mut self, thread: &Thread, destination: Destination) -> Destination {
-        let Some(address) = self.network.take_from_pool(destination.address) else { return destination };
-        let group = self.groups.get_mut(&thread.group).expect("a thread has its group");
-        if !std::mem::replace(&mut group.has_used_pool, true) {
-            self.events.push_back(Event::UsesPool(thread.group));
-        }
-        Destination { address, ..destination }
-    }
-
-    /// Ends a `connect` with ECONNREFUSED. A socket that does not wait learns of that only from its next call.
-    pub(super) fn refuse_connection(&mut self, inode: u64, descriptor: &Descriptor) -> Outcome {
-        if descriptor.is_blocking() {
-            return Outcome::Idle(error(Errno::ECONNREFUSED));
-        }
-        // A Unix socket without a connection is ready for writing, and reports a hang-up.
-        self.network.socket(inode).error = Some(Errno::ECONNREFUSED);
-        report_change(descriptor);
-        Outcome::Idle(error(Errno::EINPROGRESS))
-    }
-
-    /// Connects a socket to an address of the run. Returns `None` if nothing accepts the connection.
-    fn establish(
-        &mut self,
-        thread: &Thread,
-        inode: u64,
-        socket: &Descriptor,
-        peer: SocketAddr,
-        destination: Destination,
-    ) -> Result<Option<Link>, Errno> {
-        let address = destination.address;
-        let source = if peer.ip().is_loopback() { loopback(peer.is_ipv6()) } else { peer.ip() };
-        let local = match self.network.socket(inode).local {
-            Some(bound) if bound.ip().is_unspecified() => SocketAddr::new(source, bound.port()),
-            Some(bound) => bound,
-            None => SocketAddr::new(source, self.network.ports.assign()?),
-        };
-        let route = (thread.container, address.port());
-        if self.network.unreachable.contains_key(&route) {
-            let connection = self.network.attach_without_answer(socket)?;
-            self.network.unreachable.entry(route).or_default().push(connection);
-            return Ok(Some(Link { connection, local, peer }));
-        }
-        if let Some(accepts) = self.network.owner_ports.get(&address) {
-            if !accepts {
-                return Ok(None);
-            }
-            let end = self.network.attach(socket)?;
-            let connection = self.network.connections.add_to_owner(end, 0);
-            self.events.push_back(Event::Connected { connection, address, group: thread.group });
-            return Ok(Some(Link { connection, local, peer }));
-        }
-        let caller = &self.groups[&thread.group];
-        let is_own = self.network.ports.is_listening(thread.container, address.port())
-            && (caller.host == Some(address.ip()) || address.ip() == loopback(false));
-        let is_relayed = caller.is_relayed && (self.network.relays_own || !is_own);
-        let relay_accepts = self.network.relayed_ports.get(&address).copied().filter(|_| is_relayed);
-        if relay_accepts == Some(false) {
-            return Ok(None);
-        }
-        let Route::Listener { inode: listener, container, local: reached, end } =
-            self.network.ports.connect(caller, destination)?
-        else {
-            return Ok(None);
-        };
-        let State::Listening { process, .. } = self.network.socket(listener).state else {
-            unreachable!("only a socket that listens accepts a connection")
-        };
-        let latency =
-            if process == thread.process { 0 } else { self.process_of(thread).timing.within(LATENCY) };
-        // Without the client's end, the server must still find its connection in the backlog.
-        let client = self.network.attach(socket);
-        let has_failed = client.as_ref().err().copied();
-        let server = self.groups.iter().find(|(_, group)| group.container == container).map(|(id, _)| *id);
-        let [connection, of_server] = match (client, relay_accepts.and(server)) {
-            (Ok(client), Some(server)) => {
-                let [of_client, of_server] =
-                    [client, end].map(|fd| self.network.connections.add_to_owner(fd, latency));
-                self.events.push_back(Event::Relayed {
-                    address,
-                    client: (of_client, thread.group),
-                    server: (of_server, server),
-                });
-                [of_client, of_server]
-            }
-            (client, _) => self.network.connections.add_between(client.ok(), end, latency),
-        };
-        if let State::Listening { backlog, .. } = &mut self.network.socket(listener).state {
-            // The server may have another family of addresses than the client has used.
-            let source =
-                if reached.is_ipv6() == local.is_ipv6() { local.ip() } else { loopback(reached.is_ipv6()) };
-            backlog.push_back(Link {
-                connection: of_server,
-                local: SocketAddr::new(reached, address.port()),
-                peer: SocketAddr::new(source, local.port()),
-            });
-        }
-        has_failed.map_or(Ok(Some(Link { connection, local, peer })), Err)
     }
 
     fn accept(
@@ -387,6 +245,12 @@ impl Supervisor {
         if let Some(errno) = socket.error.take() {
             return Err(Failed::Call(errno));
         }
+        if let State::Connecting { .. } = socket.state {
+            if transfer.flags & libc::MSG_DONTWAIT != 0 {
+                return Err(Failed::Call(Errno::EAGAIN));
+            }
+            return self.await_answer(thread, descriptor, Errno::EAGAIN);
+        }
         let Some(Link { connection, .. }) = socket.link() else {
             return Err(Failed::Call(if is_write { Errno::EPIPE } else { Errno::ENOTCONN }));
         };
@@ -453,14 +317,6 @@ fn has_destination(thread: &Thread, transfer: Transfer) -> bool {
         return transfer.to.is_some();
     };
     MessageHeader::read(thread.tracee, header).is_ok_and(|header| !header.name.address.is_null())
-}
-
-/// Lets an epoll instance that reports only changes report a socket again, as at the end of a TCP handshake.
-fn report_change(socket: &Descriptor) {
-    // Setting the size of the buffer wakes the writers. The kernel doubles the size that it is given.
-    if let Ok(size) = getsockopt(socket.fd(), sockopt::SndBuf) {
-        socket::setsockopt(socket.fd(), sockopt::SndBuf, &(size / 2)).ok();
-    }
 }
 
 /// Returns where a call that receives writes the address of the sender, if it does.

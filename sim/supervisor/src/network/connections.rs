@@ -235,11 +235,6 @@ impl Connections {
         self.ends.get(&id).is_none_or(End::has_hung_up)
     }
 
-    /// Ends a connection at once. The program gets ECONNRESET if it has sent bytes that were not taken.
-    pub fn remove(&mut self, id: ConnectionId) {
-        self.ends.remove(&id);
-    }
-
     pub fn discard_unsent(&mut self, id: ConnectionId) {
         if let Some(end) = self.end_of_owner(id) {
             end.unsent.clear();

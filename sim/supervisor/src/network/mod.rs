@@ -3,6 +3,7 @@
 //! The kernel's TCP has timers that run in real time. So a program that asks for a TCP socket gets a Unix socket, and
 //! the supervisor is at the other end of each of its connections. `calls::tcp` hides this from the program.
 
+mod attempts;
 mod connections;
 mod names;
 mod outside;
@@ -10,13 +11,15 @@ mod owner;
 mod ports;
 mod udp;
 
+pub use attempts::{Attempt, Reach, Unanswered};
 pub use connections::ConnectionId;
-pub use names::{Destination, HOSTS_FILE, Names};
+pub use names::{Destination, HOSTS_FILE, Names, Records};
 pub use ports::{Binding, Route, is_of_this_machine};
 
+use crate::Time;
 use crate::state::descriptors::{Descriptor, Fd};
 use crate::state::random::real_random;
-use crate::state::{ContainerId, FileId, ProcessId};
+use crate::state::{FileId, ProcessId};
 use nix::errno::Errno;
 use nix::sys::socket::{self, AddressFamily, SockFlag, SockType, UnixAddr, getsockopt, sockopt};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -51,6 +54,8 @@ pub enum State {
     },
     /// It has listened, and no longer does.
     ShutDown,
+    /// Its SYN has got no answer yet.
+    Connecting { local: SocketAddr },
     Connected {
         link: Link,
         /// Whether `connect` has returned EINPROGRESS, and has not been called again since.
@@ -69,6 +74,14 @@ pub struct Link {
 impl Socket {
     pub fn link(&self) -> Option<Link> {
         if let State::Connected { link, .. } = self.state { Some(link) } else { None }
+    }
+
+    /// Returns the address that `getsockname` reports, unless the socket has none.
+    pub fn own_address(&self) -> Option<SocketAddr> {
+        match self.state {
+            State::Connecting { local } | State::Connected { link: Link { local, .. }, .. } => Some(local),
+            State::Unconnected | State::Listening { .. } | State::ShutDown => self.local,
+        }
     }
 
     /// Returns whether an option that takes an `int` is set.
@@ -94,17 +107,17 @@ pub struct Network {
     /// What those were that a real socket has replaced, by the inode of the real one.
     pub replaced: BTreeMap<u64, Socket>,
     pub unix_names: BTreeSet<UnixName>,
-    /// The owner's ports, each with whether it accepts connections.
-    pub owner_ports: BTreeMap<SocketAddr, bool>,
+    pub owner_ports: BTreeSet<SocketAddr>,
     /// The ports that the owner relays, each with whether it accepts the connections of relayed groups.
     pub relayed_ports: BTreeMap<SocketAddr, bool>,
     pub names: Names,
+    /// The further names of [`crate::Supervisor::set_records`].
+    pub records: Records,
     /// The file that the programs of the machine read in place of [`HOSTS_FILE`], by the path at which they see it.
     pub hosts_file: Option<CString>,
     /// Whether a container's connections to its own relayed ports are relayed too.
     pub relays_own: bool,
-    /// The ports that do not answer a container, each with the connections that wait for an answer.
-    pub unreachable: BTreeMap<(ContainerId, u16), Vec<ConnectionId>>,
+    pub attempts: attempts::Attempts,
     pub ports: ports::Ports,
     pub udp: udp::UdpPorts,
     pub connections: connections::Connections,
@@ -122,12 +135,13 @@ impl Network {
             sockets: BTreeMap::new(),
             replaced: BTreeMap::new(),
             unix_names: BTreeSet::new(),
-            owner_ports: BTreeMap::new(),
+            owner_ports: BTreeSet::new(),
             relayed_ports: BTreeMap::new(),
             names: Names::default(),
+            records: Records::new(),
             hosts_file: None,
             relays_own: false,
-            unreachable: BTreeMap::new(),
+            attempts: attempts::Attempts::default(),
             ports: ports::Ports::default(),
             udp: udp::UdpPorts::default(),
             connections: connections::Connections::default(),
@@ -144,14 +158,19 @@ impl Network {
         self.sockets.get_mut(&inode).expect("the socket is known")
     }
 
-    /// Connects a program's socket so that it seems to be still connecting: it never becomes ready for writing, because
-    /// its buffer is full and nothing reads it.
-    pub fn attach_without_answer(&mut self, socket: &Descriptor) -> Result<ConnectionId, Errno> {
+    /// Connects a program's socket so that it seems to be still connecting, from `now` on.
+    pub fn attach_without_answer(
+        &self,
+        socket: &Descriptor,
+        attempt: Attempt,
+        now: Time,
+    ) -> Result<Unanswered, Errno> {
         let end = self.attach(socket)?;
-        while socket::send(socket.fd().raw(), &[0; 1 << 14], socket::MsgFlags::MSG_DONTWAIT).is_ok() {}
-        let connection = self.connections.add_to_owner(end, 0);
-        self.connections.set_reading(connection, false);
-        Ok(connection)
+        let mut filling = 0;
+        while let Ok(sent) = socket::send(socket.fd().raw(), &[0; 1 << 14], socket::MsgFlags::MSG_DONTWAIT) {
+            filling += sent;
+        }
+        Ok(Unanswered { attempt, end, filling, since: now, due: Some(now) })
     }
 
     /// Connects a program's socket to the supervisor, and returns the supervisor's end.

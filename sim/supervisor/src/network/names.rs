@@ -6,12 +6,18 @@ use super::Network;
 use super::ports::{Binding, is_of_this_machine};
 use crate::Supervisor;
 use crate::launch::steps::c_path;
-use crate::state::Group;
+use crate::state::caveat::DNS_PORT;
+use crate::state::clocks::Clock;
+use crate::state::{FileId, Group};
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
 
 pub const HOSTS_FILE: &str = "/etc/hosts";
+
+/// The entry of the run's directory that the programs read in place of [`HOSTS_FILE`].
+const ENTRY: &str = "hosts";
 
 const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
@@ -29,6 +35,9 @@ pub struct Names {
     /// refuses connections is skipped.
     pub pool: Option<(IpAddr, Vec<SocketAddr>)>,
 }
+
+/// Names that change during a run, each with the addresses that it has at present.
+pub type Records = BTreeMap<String, Vec<IpAddr>>;
 
 /// Where a connection leads.
 #[derive(Copy, Clone)]
@@ -79,7 +88,7 @@ impl Network {
     /// Returns `None` for an address that does not belong to the run.
     pub fn destination(&self, caller: &Group, peer: SocketAddr) -> Option<Destination> {
         let to = |address| Some(Destination { address, dialled: peer.ip() });
-        if self.names.hosts.contains_key(&peer.ip()) {
+        if self.names.hosts.contains_key(&peer.ip()) || self.owner_ports.contains(&peer) {
             return to(peer);
         }
         if !is_of_this_machine(peer.ip()) {
@@ -88,7 +97,7 @@ impl Network {
         let local = Destination::on_loopback(peer);
         let bindings = || self.ports.bindings(peer.port());
         let is_own = |socket: &Binding| socket.container == caller.container && socket.covers(peer.ip());
-        if self.owner_ports.contains_key(&local.address) || bindings().any(is_own) {
+        if self.owner_ports.contains(&local.address) || bindings().any(is_own) {
             return Some(local);
         }
         if let Some(own) = caller.host.map(|host| SocketAddr::new(host, peer.port()))
@@ -105,10 +114,16 @@ impl Network {
         is_of_run.then_some(local)
     }
 
+    /// Returns whether an address is that of a name server which a program must not reach. It would ask that for a name
+    /// of the run which has no address, and the answer would come from outside, in real time.
+    pub fn hides_name_server(&self, peer: SocketAddr) -> bool {
+        peer.port() == DNS_PORT && self.records.values().any(Vec::is_empty)
+    }
+
     /// If an address is that of the pool, returns the member whose turn it is.
     pub fn take_from_pool(&mut self, address: SocketAddr) -> Option<SocketAddr> {
         let (_, members) = self.names.pool.as_mut().filter(|(own, _)| *own == address.ip())?;
-        let accepting = members.iter().position(|member| self.owner_ports.get(member) == Some(&true));
+        let accepting = members.iter().position(|member| !self.attempts.refuses_all(*member));
         members.rotate_left(accepting.unwrap_or(0) + 1);
         members.last().copied()
     }
@@ -120,14 +135,34 @@ impl Supervisor {
     /// # Errors
     /// If a file cannot be written.
     pub fn set_names(&mut self, names: Names) -> io::Result<()> {
-        const ENTRY: &str = "hosts";
         assert!(names.pool.iter().all(|(_, members)| !members.is_empty()), "a pool has members");
+        self.network.names = names;
+        self.write_hosts_file().map(drop)
+    }
+
+    /// Replaces the names that change during a run. Only the programs without an image find them in `/etc/hosts`. While
+    /// one has no address, no name server answers.
+    ///
+    /// # Errors
+    /// If a file cannot be written.
+    pub fn set_records(&mut self, records: Records) -> io::Result<()> {
+        self.network.records = records;
+        let file = FileId::of(&self.write_hosts_file()?.metadata()?);
+        self.file_times.on_modified(file, self.reading(&Clock::Wall));
+        Ok(())
+    }
+
+    /// Returns the real path of the file.
+    fn write_hosts_file(&mut self) -> io::Result<PathBuf> {
+        let mut lines = self.network.names.lines();
+        for (name, addresses) in &self.network.records {
+            lines.extend(addresses.iter().map(|address| format!("{address} {name}\n")));
+        }
         let of_machine = std::fs::read(HOSTS_FILE).unwrap_or_default();
-        let content = [names.lines().as_bytes(), &of_machine, b"\n", OF_MACHINE.as_bytes()].concat();
-        std::fs::write(self.temporary.run().join(ENTRY), content)?;
+        let path = self.temporary.run().join(ENTRY);
+        std::fs::write(&path, [lines.as_bytes(), &of_machine, b"\n", OF_MACHINE.as_bytes()].concat())?;
         let seen = self.temporary.alias().unwrap_or(self.temporary.run());
         self.network.hosts_file = Some(c_path(seen.join(ENTRY)));
-        self.network.names = names;
-        Ok(())
+        Ok(path)
     }
 }

@@ -1,13 +1,13 @@
 //! The ports and connections of the supervisor's owner.
 
-use super::{ConnectionId, Destination, Link, Route, State};
+use super::{Attempt, ConnectionId, Destination, Link, Reach, Route, State};
 use crate::{ContainerId, Event, GroupId, Supervisor};
 use std::net::{Ipv4Addr, SocketAddr};
 
 impl Supervisor {
-    /// Reserves a port of 127.0.0.1 or of a named host for the caller, and sets whether it accepts connections.
-    pub fn listen(&mut self, address: SocketAddr, accepts: bool) {
-        self.network.owner_ports.insert(address, accepts);
+    /// Reserves a port on loopback for the caller.
+    pub fn listen(&mut self, address: SocketAddr) {
+        self.network.owner_ports.insert(address);
     }
 
     /// Makes a port of the programs a part of the run, even while nothing listens on it. The connections of relayed
@@ -21,17 +21,23 @@ impl Supervisor {
         self.network.relays_own = true;
     }
 
-    /// Sets whether a port answers the new connections of a container. Otherwise they neither succeed nor fail, as
-    /// behind a broken link. Those that are waiting when the port becomes reachable are reset.
-    pub fn set_reachable(&mut self, from: ContainerId, port: u16, is_reachable: bool) {
-        if !is_reachable {
-            self.network.unreachable.entry((from, port)).or_default();
-            return;
-        }
-        for connection in self.network.unreachable.remove(&(from, port)).unwrap_or_default() {
-            self.network.connections.remove(connection);
+    /// Sets what happens to the new connections of one container, or of all, to a port of [`Supervisor::listen`] or
+    /// [`Supervisor::relay`].
+    pub fn set_reach(&mut self, from: Option<ContainerId>, address: SocketAddr, reach: Reach) {
+        self.network.attempts.set_reach(from, address, reach, self.now);
+        if self.network.attempts.next_due() <= self.now {
             self.scheduler.touch();
         }
+    }
+
+    /// Returns whether a program waits to repeat a SYN for a port that is open again.
+    pub fn awaits_syn(&self) -> bool {
+        let attempts = &self.network.attempts;
+        attempts.unanswered().iter().any(|waiting| {
+            let Attempt { group, destination, .. } = waiting.attempt;
+            let reach = self.groups.get(&group).map(|own| attempts.reach(own.container, destination.address));
+            reach == Some(Reach::Open) && !waiting.is_abandoned()
+        })
     }
 
     /// Connects the caller to a port of a group, unless nothing accepts the connection there.

@@ -205,12 +205,12 @@ impl Supervisor {
         self.scheduler.touch();
     }
 
-    /// Lets what programs have sent each other arrive. Returns when more does.
+    /// Lets what programs have sent each other arrive, and repeats their SYNs. Returns when more is due.
     fn deliver_segments(&mut self) -> Time {
         if self.network.connections.deliver(self.now) {
             self.scheduler.touch();
         }
-        self.network.connections.next_arrival()
+        self.repeat_syns().min(self.network.connections.next_arrival())
     }
 
     /// Wakes the threads whose descriptors are ready, and serves the connections.

@@ -1,6 +1,8 @@
 //! Connections among the programs, and to the supervisor's owner.
 
 use crate::*;
+use std::time::Duration;
+use supervisor::Reach;
 
 #[test]
 fn two_processes_talk_over_tcp() {
@@ -69,10 +71,11 @@ fn the_owner_listens_sends_and_closes() {
         client = socket.socket(); client.connect(('127.0.0.1', 9092)); client.send(b'ping')
         say(len(client.recv(1000000, socket.MSG_WAITALL))); client.shutdown(socket.SHUT_WR); say(client.recv(1))";
     let mut run = Run::start(CONFIG, &python(code));
-    run.supervisor.listen(crate::loopback(9092), false);
+    run.supervisor.listen(crate::loopback(9092));
+    run.supervisor.set_reach(None, crate::loopback(9092), Reach::Refused);
     assert!(matches!(run.next(SECOND), Some(Event::Refused { address, .. }) if address.port() == 9092));
     assert_eq!(run.next(SECOND), None);
-    run.supervisor.listen(crate::loopback(9092), true);
+    run.supervisor.set_reach(None, crate::loopback(9092), Reach::Open);
     let Some(Event::Connected { connection, .. }) = run.next(LIMIT) else { panic!("{}", run.output) };
     assert_eq!(run.next(LIMIT), Some(Event::Received(connection, b"ping".into())));
     assert_eq!(run.next(5 * SECOND), None);
@@ -108,19 +111,78 @@ fn listeners_can_share_a_port() {
     check(code, "0.0 1; 0.0 1");
 }
 
-#[test]
-fn a_connection_to_an_unreachable_port_waits_until_it_is_reset() {
-    let code = "
-        client = socket.socket(); client.setblocking(False); client.connect_ex(('127.0.0.1', 7000))
-        say(len(select.select([], [client], [], 5)[1]))
-        select.select([], [client], []); say(failure(client.recv, 1))";
+const REPEATS: &[Duration] = &[Duration::from_secs(1), Duration::from_secs(7), Duration::from_secs(15)];
+const SILENT: Reach = Reach::Silent(REPEATS);
+
+/// Runs a program while the owner's port 9092 has each reach from the given second on.
+fn lines_with(changes: &[(u64, Reach)], code: &str) -> String {
     let mut run = Run::start(CONFIG, &python(code));
+    run.supervisor.listen(crate::loopback(9092));
+    for (second, reach) in changes {
+        assert_eq!(run.next(second * SECOND), None, "{}", run.output);
+        run.supervisor.set_reach(None, crate::loopback(9092), *reach);
+    }
+    assert_eq!(run.finish(), Exit::Code(0), "{}", run.output);
+    run.lines()
+}
+
+#[test]
+fn a_blocking_connect_ends_with_the_answer_to_a_later_syn() {
+    let lines =
+        |changes: &[(u64, Reach)]| lines_with(changes, "say(code_of(lambda: connected(9092).send(b'a')))");
+    assert_eq!(lines(&[(0, SILENT), (3, Reach::Open)]), "7.0 1");
+    assert_eq!(lines(&[(0, SILENT), (3, Reach::Refused)]), "7.0 ECONNREFUSED");
+    assert_eq!(lines(&[(0, SILENT)]), "15.0 ETIMEDOUT");
+    assert_eq!(lines(&[(0, Reach::Held), (30, Reach::Open)]), "30.0 1");
+    assert_eq!(lines(&[(0, Reach::Vacant(&REPEATS[..2]))]), "7.0 EHOSTUNREACH");
+    assert_eq!(lines(&[(0, Reach::Unreachable)]), "0.0 EHOSTUNREACH");
+}
+
+#[test]
+fn a_socket_that_does_not_wait_becomes_ready_when_its_attempt_has_ended() {
+    let code = "
+        client = socket.socket(); client.setblocking(False); address = ('127.0.0.1', 9092)
+        say(code_of(client.connect, address), code_of(client.connect, address), code_of(client.send, b'a'))
+        epoll = select.epoll(); epoll.register(client.fileno(), select.EPOLLOUT | select.EPOLLET); epoll.poll()
+        say(client.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR))";
+    let first = "0.0 EINPROGRESS EALREADY EAGAIN";
+    assert_eq!(lines_with(&[(0, SILENT), (3, Reach::Open)], code), format!("{first}; 7.0 0"));
+    assert_eq!(lines_with(&[(0, SILENT)], code), format!("{first}; 15.0 {}", libc::ETIMEDOUT));
+}
+
+#[test]
+fn a_late_connection_to_another_program_has_only_the_bytes_of_its_client() {
+    let mut run =
+        Run::start(CONFIG, &python("client = connected(7000); client.send(b'a'); say(client.recv(9))"));
+    run.add(2, &python("server = accept(listening(7000))[0]; server.send(server.recv(9) * 2); sleep(1)"));
+    run.supervisor.set_reach(Some(ContainerId(1)), crate::loopback(7000), SILENT);
     run.supervisor.relay(crate::loopback(7000), true);
-    run.supervisor.set_reachable(ContainerId(1), 7000, false);
-    assert_eq!(run.next(9 * SECOND), None);
-    run.supervisor.set_reachable(ContainerId(1), 7000, true);
+    assert_eq!(run.next(3 * SECOND), None);
+    assert!(!run.supervisor.awaits_syn());
+    run.supervisor.set_reach(Some(ContainerId(1)), crate::loopback(7000), Reach::Open);
+    assert!(run.supervisor.awaits_syn());
+    let Some(Event::Relayed { client, .. }) = run.next(LIMIT) else { panic!("{}", run.output) };
+    assert_eq!(run.supervisor.now() / SECOND, 7);
+    assert_eq!(run.next(LIMIT), Some(Event::Received(client.0, b"a".into())));
+}
+
+#[test]
+fn a_program_finds_the_present_address_of_a_name_and_sees_that_the_file_has_changed() {
+    let code = "
+        times = set()
+        for _ in range(3):
+            say(failure(socket.gethostbyname, b'broker.test') or socket.gethostbyname(b'broker.test'))
+            times.add(os.stat('/etc/hosts').st_mtime); sleep(2)
+        say(len(times))";
+    let mut run = Run::start(CONFIG, &python(code));
+    for (second, addresses) in
+        [(0, vec![[127, 78, 0, 1].into()]), (1, vec![]), (3, vec![[127, 78, 0, 2].into()])]
+    {
+        assert_eq!(run.next(second * SECOND), None, "{}", run.output);
+        run.supervisor.set_records([("broker.test".to_owned(), addresses)].into()).unwrap();
+    }
     run.finish();
-    assert_eq!(run.lines(), "5.0 0; 9.0 ConnectionResetError");
+    assert_eq!(run.lines(), "0.0 127.78.0.1; 2.0 gaierror; 4.0 127.78.0.2; 6.0 3");
 }
 
 #[test]

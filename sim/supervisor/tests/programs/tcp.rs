@@ -113,7 +113,7 @@ fn bytes_between_processes_take_a_time_that_the_seed_chooses() {
 fn the_first_write_after_the_owners_close_succeeds() {
     let code = "client = connected(9092); sleep(2); say(client.send(b'a'), code_of(client.send, b'b'))";
     let mut run = Run::start(CONFIG, &python(code));
-    run.supervisor.listen(crate::loopback(9092), true);
+    run.supervisor.listen(crate::loopback(9092));
     let Some(Event::Connected { connection, .. }) = run.next(LIMIT) else { panic!("{}", run.output) };
     run.supervisor.close(connection);
     assert_eq!(run.next(LIMIT), Some(Event::Exited(run.group, Exit::Code(0))));

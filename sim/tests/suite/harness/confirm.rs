@@ -42,6 +42,7 @@ fn what_has_no_counterpart_is_refused_by_name_before_java_is_needed() {
         ("", r#"{"machines": {"cores": 2, "costs": {"segment": "1s"}}}"#, "the key `cores` of `machines`"),
         ("", r#"{"machines": {"costs": {"connection": "1s"}}}"#, "the key `costs.connection` of `machines`"),
         ("", r#"{"machines": {}}"#, "`machines` without `costs.segment`"),
+        ("", r#"{"slow_link": {"from": "broker-0", "to": "operator", "loss": "5%"}}"#, "the key `loss`"),
         ("", r#"{"run_for": "2h"}"#, "lasts too long"),
     ] {
         let text = format!(
@@ -157,6 +158,24 @@ fn a_shrunk_scenario_has_the_order_of_messages_that_its_failure_needs() {
     );
     assert!(std::fs::read_to_string(folder.path().join("small.json")).unwrap().contains(r#""hold""#));
     assert_eq!(trial("run small.json --seeds 100..110").0, 0);
+}
+
+#[test]
+fn a_result_for_a_cut_at_a_proxy_is_none_for_a_cut_that_tcp_meets() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("cut.json");
+    let fingerprint = |format: u32, more: &str| {
+        let text = format!(
+            r#"{{"format": {format}, "cluster": {{"brokers": 2}}, "verdicts": {{"4.4": "holds"}},
+                "steps": [{{"cut": {{"from": "broker-0", "to": "controllers"{more}}}}}, {{"run_for": "5s"}}]}}"#
+        );
+        std::fs::write(&file, text).unwrap();
+        let (code, output) = confirm(&["--check", "--format", "json", file.to_str().unwrap()], false);
+        assert_eq!(code, 0, "{output}");
+        serde_json::from_str::<Value>(output.lines().next().unwrap()).unwrap()["fingerprint"].clone()
+    };
+    assert_eq!(fingerprint(3, ""), fingerprint(4, r#", "proxy": true"#));
+    assert_ne!(fingerprint(3, ""), fingerprint(4, ""));
 }
 
 #[test]

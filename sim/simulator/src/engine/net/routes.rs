@@ -19,10 +19,10 @@ use kafka::endpoint::Address;
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::time::{Micros, Time};
 
-/// How long ARP asks for an address before the sender gets "unreachable".
-const ARP_TIMEOUT: Micros = Micros::from_millis(3_000);
-
 impl Network {
+    /// How long ARP asks for an address before the sender gets "unreachable".
+    pub const ARP_TIMEOUT: Micros = Micros::from_millis(3_000);
+
     /// Directs a connection that no machine has accepted yet to the machine that has its address now.
     pub(crate) fn route(&mut self, id: ConnectionId, now: Time) {
         let Some(connection) = self.connections.get(id) else { return };
@@ -87,7 +87,7 @@ impl Network {
             return Some(CutKind::Reset);
         }
         let timer = connection.retransmission(direction);
-        let has_arp_failed = timer.is_some_and(|timer| timer.due.since(timer.since) >= ARP_TIMEOUT);
+        let has_arp_failed = timer.is_some_and(|timer| timer.due.since(timer.since) >= Network::ARP_TIMEOUT);
         Some(match self.addresses.vacant() {
             Vacant::Reset => CutKind::Reset,
             Vacant::Unreachable if has_arp_failed => CutKind::Unreachable,

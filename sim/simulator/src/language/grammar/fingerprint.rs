@@ -50,9 +50,19 @@ fn respell_step(step: &mut Ordered) {
     for (verb, argument) in step.entries_mut() {
         match verb.as_str() {
             "run_until" | "when" | "expect" => argument.each(&respell_condition),
+            "cut" => respell_cut(argument),
             "disk" => argument.get_mut("fault").into_iter().for_each(|fault| fault.rename_word(&hashed_word)),
             _ => {}
         }
+    }
+}
+
+/// A cut without further keys was at a proxy before format 4, and such a cut keeps the hash that it had.
+fn respell_cut(cut: &mut Ordered) {
+    let Ordered::Object(entries) = cut else { return };
+    match entries.iter().position(|(key, _)| key == "proxy") {
+        Some(position) => _ = entries.remove(position),
+        None => entries.push(("tcp".to_owned(), Ordered::Scalar(true.into()))),
     }
 }
 

@@ -120,6 +120,8 @@ impl Act<DnsOutage> for verb::DnsOutage {
     }
 
     fn needs(outage: &DnsOutage, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
-        Some(Needs::Lookup(run.world.now(), run.world.now() + outage.span.0))
+        // The lookups of real programs are not seen here.
+        let has_real_clients = run.world.nodes.external().next().is_some();
+        (!has_real_clients).then(|| Needs::Lookup(run.world.now(), run.world.now() + outage.span.0))
     }
 }

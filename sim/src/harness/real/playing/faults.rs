@@ -52,12 +52,12 @@ impl Player<'_> {
             }
             Step::Cut(cut) => {
                 for (from, to) in self.links(&cut.from, &cut.to, cut.one_way)? {
-                    self.cluster.set_cut(from, to, true);
+                    self.cluster.set_cut(from, to, Some(cut.kind()));
                 }
             }
             Step::Heal(link) => {
                 for (from, to) in self.links(&link.from, &link.to, false)? {
-                    self.cluster.set_cut(from, to, false);
+                    self.cluster.set_cut(from, to, None);
                 }
             }
             Step::SlowLink(slow) => {

@@ -4,6 +4,7 @@ use super::conditions::require;
 use super::player::{Holds, Player};
 use crate::harness::real::layout::NodeKind;
 use crate::harness::run_history::facts::RecordKind;
+use crate::host::Reach;
 use kafka::collections::SortedSet;
 use kafka::group::OFFSETS_TOPIC;
 use kafka::ids::NodeId;
@@ -55,7 +56,7 @@ impl Player<'_> {
         let keeper = keeper.ok_or("there is no active controller")?;
         for node in layout.select(NodeKind::is_broker) {
             let is_registered = layout.kind(node).id().is_some_and(|id| cluster.metadata.is_registered(id));
-            let is_there = self.is_up(node) && cluster.network.is_reachable(node, keeper);
+            let is_there = self.is_up(node) && cluster.network.reach(node, keeper) == Reach::Open;
             require(is_there || !is_registered, || {
                 format!("{} is away, but still registered", layout.name(node))
             })?;

@@ -21,6 +21,7 @@ use kafka::time::{Micros, Time};
 use kafka::wire::peer::Struct;
 use serde_json::Value;
 use simulator::base::spec::DiskSpec;
+use simulator::engine::net::link::CutKind;
 use simulator::language::syntax::problem::Problem;
 use std::collections::VecDeque;
 use std::fmt::{Display, Write};
@@ -228,7 +229,7 @@ impl<'a> RealCluster<'a> {
 
     pub fn start(&mut self, node: NodeId) -> io::Result<()> {
         assert!(!self.is_running(node), "a node has one process");
-        self.network.power_on(node, self.now());
+        self.network.power_on(node);
         self.update_reachability();
         self.slow_down_logs(node, FileAccess::Open);
         let (command, output) = self.launcher.command(node, &self.seen_root)?;
@@ -289,8 +290,8 @@ impl<'a> RealCluster<'a> {
         self.host.lose_unsynced(container(node), survivors)
     }
 
-    pub fn set_cut(&mut self, from: NodeId, to: NodeId, is_cut: bool) {
-        self.network.set_cut(from, to, is_cut, self.now());
+    pub fn set_cut(&mut self, from: NodeId, to: NodeId, cut: Option<CutKind>) {
+        self.network.set_cut(from, to, cut, self.now());
         self.update_reachability();
     }
 
@@ -298,7 +299,8 @@ impl<'a> RealCluster<'a> {
         for from in self.layout.processes() {
             for to in self.layout.all() {
                 for port in self.layout.ports(to) {
-                    self.host.set_reachable(container(from), port, self.network.is_reachable(from, to));
+                    let address = (Ipv4Addr::LOCALHOST, port).into();
+                    self.host.set_reach_from(container(from), address, self.network.reach(from, to));
                 }
             }
         }

@@ -1,8 +1,8 @@
 //! A running cluster of real Kafka, and what can be observed of it from outside.
 //!
-//! `cluster` owns the processes, and `network` carries their messages. The state of the cluster comes from four
-//! sources: the reports of the drivers (`clients`), the files (`log_files`, `metadata`), relayed messages
-//! (`exchanges`), and requests that change nothing (`probes`).
+//! `cluster` owns the processes, and `network` carries their messages, with the `retransmissions` of TCP. The state of
+//! the cluster comes from four sources: the reports of the drivers (`clients`), the files (`log_files`, `metadata`),
+//! relayed messages (`exchanges`), and requests that change nothing (`probes`).
 
 pub(super) mod clients;
 pub(super) mod clocks;
@@ -15,6 +15,7 @@ pub(super) mod network;
 mod network_tests;
 pub(super) mod probes;
 mod quorum_log;
+mod retransmissions;
 pub(super) mod shares;
 mod slow_logs;
 mod zookeeper_log;

@@ -2,7 +2,8 @@
 //! when each message arrives. Faults mean what they mean in the simulated network: a rule or a cut applies to a message
 //! when it is sent, and no message overtakes another on its connection.
 
-use crate::host::ConnectionId;
+use crate::gateway::{reach_over, silence};
+use crate::host::{ConnectionId, Reach};
 use bytes::{Buf, Bytes, BytesMut};
 use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::NodeId;
@@ -12,6 +13,8 @@ use kafka::wire::peer::read_request;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng, SeedableRng};
 use simulator::base::spec::NetworkSpec;
+use simulator::engine::net::connection::Flow;
+use simulator::engine::net::link::CutKind;
 use simulator::engine::net::rules::Effects;
 use std::collections::VecDeque;
 
@@ -114,40 +117,53 @@ pub(crate) enum Packet {
     Close,
 }
 
-struct Waiting {
+pub(super) struct Waiting {
     packet: Packet,
     held_by: Option<RuleId>,
     delay: Micros,
 }
 
+impl Waiting {
+    /// Returns a packet that no rule holds or delays.
+    pub fn new(packet: Packet) -> Waiting {
+        Waiting { packet, held_by: None, delay: Micros::ZERO }
+    }
+}
+
 /// One end of a connection, with what it has sent.
-struct End {
-    node: NodeId,
-    peer: ConnectionId,
+pub(super) struct End {
+    pub node: NodeId,
+    pub peer: ConnectionId,
     is_server: bool,
     speaks_kafka: bool,
-    state: EndState,
+    pub state: EndState,
+    /// Whether what it has sent is acknowledged. It is never [`Flow::Aborted`], for which the `state` has a value.
+    pub flow: Flow,
     session: Session,
     /// The beginning of a frame.
     partial: BytesMut,
-    /// The packets that wait for a rule or a cut to end.
-    backlog: VecDeque<Waiting>,
+    /// The packets that wait for a rule to end, for a proxy, or for their retransmission.
+    pub backlog: VecDeque<Waiting>,
     /// No further packet of this end arrives earlier.
     last_arrival: Time,
     /// The requests of a client that have no response yet, the oldest first.
     unanswered: VecDeque<Request>,
 }
 
+impl End {
+    /// Returns whether a packet waits that no rule holds.
+    pub fn is_next_free(&self) -> bool {
+        self.backlog.front().is_some_and(|first| first.held_by.is_none())
+    }
+}
+
 #[derive(Copy, Clone, PartialEq, Eq)]
-enum EndState {
+pub(super) enum EndState {
     Open,
     /// It has sent its last packet.
     Closed,
-    /// Its machine has lost power, and has told nobody. With power, the machine resets the connection if it gets a
-    /// packet.
-    Forgotten {
-        has_packet: bool,
-    },
+    /// Its machine has dropped the socket or has lost power, and has told nobody. It answers data with a reset.
+    Forgotten,
 }
 
 /// The SASL session of a broker's end.
@@ -164,7 +180,7 @@ enum Session {
 /// One direction between two machines.
 pub(crate) struct Link {
     pub shape: NetworkSpec,
-    is_cut: bool,
+    cut: Option<CutKind>,
     /// When the link has transmitted all earlier bytes.
     free_at: Time,
 }
@@ -174,7 +190,11 @@ pub(crate) struct Network {
     /// Seed 0 has no jitter.
     jitter: Option<ChaCha8Rng>,
     links: SortedMap<(NodeId, NodeId), Link>,
-    ends: SortedMap<ConnectionId, End>,
+    pub(super) ends: SortedMap<ConnectionId, End>,
+    /// When the retransmission timer of each end expires, unless it has been stopped since.
+    pub(super) timers: SortedSet<(Time, ConnectionId)>,
+    /// The ends whose processes have not yet got the error of their sockets.
+    pub(super) failed: VecDeque<ConnectionId>,
     /// Each packet with its destination, by its time of arrival and its number.
     in_flight: SortedMap<(Time, u64), (ConnectionId, Packet)>,
     packets: u64,
@@ -191,6 +211,8 @@ impl Network {
             jitter: (seed != 0).then(|| ChaCha8Rng::seed_from_u64(seed)),
             links: SortedMap::new(),
             ends: SortedMap::new(),
+            timers: SortedSet::new(),
+            failed: VecDeque::new(),
             in_flight: SortedMap::new(),
             packets: 0,
             rules: Vec::new(),
@@ -202,10 +224,10 @@ impl Network {
     pub fn link(&mut self, from: NodeId, to: NodeId) -> &mut Link {
         let loopback = NetworkSpec { latency: Micros::ZERO, jitter: Micros::ZERO, bytes_per_second: None };
         let shape = if from == to { loopback } else { self.default_shape.clone() };
-        self.links.entry((from, to)).or_insert(Link { shape, is_cut: false, free_at: Time::ZERO })
+        self.links.entry((from, to)).or_insert(Link { shape, cut: None, free_at: Time::ZERO })
     }
 
-    fn end(&mut self, id: ConnectionId) -> &mut End {
+    pub(super) fn end(&mut self, id: ConnectionId) -> &mut End {
         self.ends.get_mut(&id).expect("the connection is relayed")
     }
 
@@ -225,11 +247,8 @@ impl Network {
                 peer,
                 is_server: id == server.0,
                 speaks_kafka,
-                state: if self.without_power.contains(&node) {
-                    EndState::Forgotten { has_packet: false }
-                } else {
-                    EndState::Open
-                },
+                state: if self.has_power(node) { EndState::Open } else { EndState::Forgotten },
+                flow: Flow::Open,
                 session: Session::None,
                 partial: BytesMut::new(),
                 backlog: VecDeque::new(),
@@ -280,8 +299,7 @@ impl Network {
     }
 
     fn apply_rules(&mut self, id: ConnectionId, message: &Message, now: Time) {
-        let mut waiting =
-            Waiting { packet: Packet::Frame(message.frame.clone()), held_by: None, delay: Micros::ZERO };
+        let mut waiting = Waiting::new(Packet::Frame(message.frame.clone()));
         if let Some(position) = self.rules.iter().position(|rule| rule.matches(message)) {
             *self.matched.entry(RuleId(position)).or_default() += 1;
             self.rules[position].left -= 1;
@@ -332,66 +350,75 @@ impl Network {
 
     /// Notes that a process has closed a connection. Its peer learns that after all earlier packets.
     pub fn close(&mut self, id: ConnectionId, now: Time) {
-        if self.end(id).state == EndState::Open {
-            self.send_close(id, now);
+        let end = self.end(id);
+        if end.state == EndState::Open {
+            end.state = EndState::Closed;
+            end.backlog.push_back(Waiting::new(Packet::Close));
+            self.transmit(id, now);
         }
     }
 
-    fn send_close(&mut self, id: ConnectionId, now: Time) {
-        let end = self.end(id);
-        end.state = EndState::Closed;
-        end.backlog.push_back(Waiting { packet: Packet::Close, held_by: None, delay: Micros::ZERO });
-        self.transmit(id, now);
-    }
-
-    /// Sends the packets of an end that nothing holds back.
-    fn transmit(&mut self, id: ConnectionId, now: Time) {
+    /// Puts the first packet that waits at an end on its way.
+    pub(super) fn send_next(&mut self, id: ConnectionId, now: Time) {
         let End { node, peer, .. } = *self.end(id);
         let to = self.end(peer).node;
-        while !self.link(node, to).is_cut
-            && self.end(id).backlog.front().is_some_and(|first| first.held_by.is_none())
-        {
-            let Waiting { packet, delay, .. } = self.end(id).backlog.pop_front().expect("a packet waits");
-            let draw = self.jitter.as_mut().map_or(0, Rng::next_u64);
-            let link = self.link(node, to);
-            link.free_at = link.free_at.max(now);
-            if let (Packet::Frame(frame), Some(rate)) = (&packet, link.shape.bytes_per_second) {
-                link.free_at += Micros((SIZE + frame.len()) as u64 * 1_000_000 / rate.max(1));
-            }
-            let arrival =
-                link.free_at + link.shape.latency + Micros(draw % (link.shape.jitter.0 + 1)) + delay;
-            let arrival = arrival.max(self.end(id).last_arrival);
-            self.end(id).last_arrival = arrival;
-            self.packets += 1;
-            self.in_flight.insert((arrival, self.packets), (peer, packet));
+        let Waiting { packet, delay, .. } = self.end(id).backlog.pop_front().expect("a packet waits");
+        let draw = self.jitter.as_mut().map_or(0, Rng::next_u64);
+        let link = self.link(node, to);
+        link.free_at = link.free_at.max(now);
+        if let (Packet::Frame(frame), Some(rate)) = (&packet, link.shape.bytes_per_second) {
+            link.free_at += Micros((SIZE + frame.len()) as u64 * 1_000_000 / rate.max(1));
         }
+        let arrival = link.free_at + link.shape.latency + Micros(draw % (link.shape.jitter.0 + 1)) + delay;
+        let arrival = arrival.max(self.end(id).last_arrival);
+        self.end(id).last_arrival = arrival;
+        self.packets += 1;
+        self.in_flight.insert((arrival, self.packets), (peer, packet));
     }
 
     fn ends_where(&self, is_wanted: impl Fn(&End) -> bool) -> Vec<ConnectionId> {
         self.ends.iter().filter(|(_, end)| is_wanted(end)).map(|(id, _)| *id).collect()
     }
 
-    fn transmit_all(&mut self, now: Time) {
-        for id in self.ends_where(|end| !end.backlog.is_empty()) {
+    fn transmit_all(&mut self, is_wanted: impl Fn(&End) -> bool, now: Time) {
+        for id in self.ends_where(|end| !end.backlog.is_empty() && is_wanted(end)) {
             self.transmit(id, now);
         }
     }
 
+    /// Returns when [`Network::take_arrived`] next has something to do.
     pub fn next_arrival(&self) -> Time {
-        self.in_flight.first_key_value().map_or(Time::NEVER, |((arrival, _), _)| *arrival)
+        if !self.failed.is_empty() {
+            return Time::ZERO;
+        }
+        let packet = self.in_flight.first_key_value().map_or(Time::NEVER, |((arrival, _), _)| *arrival);
+        self.timers.first().map_or(packet, |(due, _)| packet.min(*due))
     }
 
     /// Returns the next packet that has arrived by `now`, with its connection and its node.
     pub fn take_arrived(&mut self, now: Time) -> Option<(ConnectionId, NodeId, Packet)> {
         while self.next_arrival() <= now {
+            if let Some(id) = self.failed.pop_front() {
+                return Some((id, self.end(id).node, Packet::Close));
+            }
+            let at = self.next_arrival();
+            if let Some(&(due, id)) = self.timers.first().filter(|(due, _)| *due == at) {
+                self.timers.remove(&(due, id));
+                self.retransmit(id, due);
+                continue;
+            }
             let (_, (id, packet)) = self.in_flight.pop_first()?;
-            let End { node, state, session, .. } = *self.end(id);
+            let End { node, peer, state, session, .. } = *self.end(id);
             let is_expired = matches!(session, Session::Expired | Session::Closing(_));
             match state {
-                EndState::Forgotten { .. } if self.without_power.contains(&node) => {
-                    self.end(id).state = EndState::Forgotten { has_packet: true };
+                _ if !self.has_power(node) => self.keep_unanswered(peer, packet, at),
+                EndState::Forgotten if packet == Packet::Close => {}
+                EndState::Forgotten => self.answer_with_reset(id, at),
+                // A closed socket that gets data gives up what it is retransmitting.
+                EndState::Closed if packet != Packet::Close && self.timer(id).is_some() => {
+                    self.abort(id);
+                    self.answer_with_reset(id, at);
                 }
-                EndState::Forgotten { .. } => self.send_close(id, now),
                 EndState::Open | EndState::Closed if is_expired && packet != Packet::Close => {
                     if let (Session::Expired, Packet::Frame(frame)) = (session, &packet)
                         && let Some(request) = Request::of(frame)
@@ -437,14 +464,14 @@ impl Network {
 
     /// Returns whether a link is cut, or a rule holds messages.
     pub fn is_blocked(&self) -> bool {
-        self.links.values().any(|link| link.is_cut)
+        self.links.values().any(|link| link.cut.is_some())
             || self.rules.iter().any(|rule| rule.fate == Fate::Hold && rule.left > 0)
             || self.ends.values().flat_map(|end| &end.backlog).any(|waiting| waiting.held_by.is_some())
     }
 
-    /// Returns whether the machine of an end has lost power, and its peer does not know that.
+    /// Returns whether the machine of an end has dropped its socket, and its peer does not know that.
     pub fn is_forgotten(&self, id: ConnectionId) -> bool {
-        matches!(self.ends[&id].state, EndState::Forgotten { .. })
+        self.ends[&id].state == EndState::Forgotten
     }
 
     pub fn has_power(&self, node: NodeId) -> bool {
@@ -457,12 +484,17 @@ impl Network {
         for waiting in self.ends.values_mut().flat_map(|end| &mut end.backlog) {
             waiting.held_by.take_if(|holder| *holder == rule);
         }
-        self.transmit_all(now);
+        self.transmit_all(|_| true, now);
     }
 
-    pub fn set_cut(&mut self, from: NodeId, to: NodeId, is_cut: bool, now: Time) {
-        self.link(from, to).is_cut = is_cut;
-        self.transmit_all(now);
+    /// Cuts or heals one direction. A proxy passes on what it has held, and TCP waits for its timers.
+    pub fn set_cut(&mut self, from: NodeId, to: NodeId, cut: Option<CutKind>, now: Time) {
+        self.link(from, to).cut = cut;
+        self.transmit_all(|end| end.flow == Flow::Open, now);
+    }
+
+    pub(super) fn cut(&self, from: NodeId, to: NodeId) -> Option<CutKind> {
+        self.links.get(&(from, to))?.cut
     }
 
     /// Closes the connections between two nodes at once, and loses their messages.
@@ -472,6 +504,7 @@ impl Network {
         self.in_flight.retain(|_, (id, _)| !ids.contains(id));
         for id in ids {
             self.end(id).backlog.clear();
+            self.end(id).flow = Flow::Open;
             self.end(id).state = EndState::Closed;
             self.packets += 1;
             self.in_flight.insert((now, self.packets), (id, Packet::Close));
@@ -480,25 +513,25 @@ impl Network {
 
     pub fn power_off(&mut self, node: NodeId) {
         self.without_power.insert(node);
-        for id in self.ends_where(|end| end.node == node && end.state == EndState::Open) {
-            self.end(id).state = EndState::Forgotten { has_packet: false };
-            // A held message is in the network already. One behind a cut is still in the machine's memory.
-            self.end(id).backlog.retain(|waiting| waiting.held_by.is_some());
+        for id in self.ends_where(|end| end.node == node) {
+            // What a rule or a proxy holds is in the network already. The rest is still in the machine's memory.
+            if self.timer(id).is_some() {
+                self.forget(id);
+            } else if self.end(id).state == EndState::Open {
+                self.end(id).state = EndState::Forgotten;
+            }
         }
     }
 
-    pub fn power_on(&mut self, node: NodeId, now: Time) {
+    pub fn power_on(&mut self, node: NodeId) {
         self.without_power.remove(&node);
-        for id in
-            self.ends_where(|end| end.node == node && end.state == EndState::Forgotten { has_packet: true })
-        {
-            self.send_close(id, now);
-        }
     }
 
-    /// Returns whether an attempt to connect gets an answer.
-    pub fn is_reachable(&self, from: NodeId, to: NodeId) -> bool {
-        let is_cut = |direction| self.links.get(&direction).is_some_and(|link| link.is_cut);
-        self.has_power(to) && !is_cut((from, to)) && !is_cut((to, from))
+    /// Returns what happens to a SYN.
+    pub fn reach(&self, from: NodeId, to: NodeId) -> Reach {
+        match reach_over(self.cut(from, to), self.cut(to, from)) {
+            Reach::Open if !self.has_power(to) => silence(),
+            reach => reach,
+        }
     }
 }

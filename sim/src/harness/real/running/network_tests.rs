@@ -1,11 +1,13 @@
 //! Tests of the faults between two real processes.
 
 use super::network::{Fate, Network, Packet, Rule, with_size};
-use crate::host::ConnectionId;
+use crate::gateway::silence;
+use crate::host::{ConnectionId, Reach};
 use kafka::ids::NodeId;
 use kafka::messages::ApiKey;
 use kafka::time::{Micros, Time};
 use simulator::base::spec::NetworkSpec;
+use simulator::engine::net::link::CutKind;
 
 const CLIENT: ConnectionId = 1;
 const SERVER: ConnectionId = 2;
@@ -31,8 +33,12 @@ fn rule(api: ApiKey, fate: Fate) -> Rule {
 
 /// Sends a request in pieces of one byte.
 fn request(network: &mut Network, api: ApiKey, id: u8) {
+    request_at(network, api, id, NOW);
+}
+
+fn request_at(network: &mut Network, api: ApiKey, id: u8, now: Time) {
     for byte in with_size(vec![0, api.key() as u8, 0, 0, 0, 0, 0, id].into()).concat() {
-        network.receive(CLIENT, &[byte], NOW);
+        network.receive(CLIENT, &[byte], now);
     }
 }
 
@@ -69,26 +75,99 @@ fn a_dropped_request_breaks_its_connection_after_the_earlier_ones() {
     assert_eq!(arrived(&mut network, NOW + Micros(6000)), [(SERVER, Some(1)), (SERVER, None)]);
 }
 
-#[test]
-fn a_cut_keeps_messages_until_it_heals() {
+fn after(millis: i64) -> Time {
+    NOW + Micros::from_millis(millis)
+}
+
+fn set_cut(network: &mut Network, cut: Option<CutKind>, now: Time) {
+    network.set_cut(NodeId(0), NodeId(1), cut, now);
+    network.set_cut(NodeId(1), NodeId(0), cut, now);
+}
+
+/// Returns a network in which a request has been sent into a cut.
+fn with_request_behind(cut: CutKind) -> Network {
     let mut network = connected();
-    network.set_cut(NodeId(0), NodeId(1), true, NOW);
+    set_cut(&mut network, Some(cut), NOW);
     request(&mut network, ApiKey::Produce, 1);
-    network.close(CLIENT, NOW);
-    assert!(arrived(&mut network, LATER).is_empty() && !network.is_reachable(NodeId(1), NodeId(0)));
-    network.set_cut(NodeId(0), NodeId(1), false, NOW);
-    assert_eq!(arrived(&mut network, LATER), [(SERVER, Some(1)), (SERVER, None)]);
+    network
 }
 
 #[test]
-fn a_machine_without_power_is_silent_and_resets_when_it_returns() {
+fn a_proxy_keeps_messages_until_the_cut_heals() {
+    let mut network = with_request_behind(CutKind::Proxy);
+    network.close(CLIENT, NOW);
+    assert_eq!(arrived(&mut network, after(3_600_000)), []);
+    assert_eq!(network.reach(NodeId(0), NodeId(1)), Reach::Held);
+    set_cut(&mut network, None, after(3_600_000));
+    assert_eq!(arrived(&mut network, after(3_600_002)), [(SERVER, Some(1)), (SERVER, None)]);
+}
+
+#[test]
+fn after_a_cut_of_14_seconds_a_request_arrives_after_27() {
+    for (cut, reach) in [(CutKind::Silent, silence()), (CutKind::Unreachable, Reach::Unreachable)] {
+        let mut network = with_request_behind(cut);
+        assert_eq!(arrived(&mut network, after(14_000)), []);
+        assert_eq!(network.reach(NodeId(0), NodeId(1)), reach);
+        set_cut(&mut network, None, after(14_000));
+        request_at(&mut network, ApiKey::Produce, 2, after(15_000));
+        assert_eq!(arrived(&mut network, after(26_000)), []);
+        assert_eq!(arrived(&mut network, after(27_500)), [(SERVER, Some(1)), (SERVER, Some(2))]);
+    }
+}
+
+#[test]
+fn a_closed_socket_sends_for_the_last_time_after_54_seconds() {
+    for (healed, expected) in [(40_000, &[(SERVER, Some(1)), (SERVER, None)][..]), (60_000, &[])] {
+        let mut network = with_request_behind(CutKind::Silent);
+        assert_eq!(arrived(&mut network, after(30_000)), []);
+        network.close(CLIENT, after(30_000));
+        assert_eq!(arrived(&mut network, after(healed)), []);
+        set_cut(&mut network, None, after(healed));
+        assert_eq!(arrived(&mut network, after(3_600_000)), expected);
+    }
+}
+
+#[test]
+fn an_open_socket_fails_after_938_seconds() {
+    let mut network = with_request_behind(CutKind::Silent);
+    assert_eq!(arrived(&mut network, after(920_000)), []);
+    assert_eq!(arrived(&mut network, after(950_000)), [(CLIENT, None)]);
+}
+
+#[test]
+fn a_reset_ends_the_connection_for_the_sender_and_later_for_its_peer() {
+    let mut network = with_request_behind(CutKind::Reset);
+    assert_eq!(arrived(&mut network, LATER), [(CLIENT, None)]);
+    set_cut(&mut network, None, LATER);
+    assert_eq!(arrived(&mut network, after(5_000)), []);
+    network.receive(SERVER, &[0, 0, 0, 4, 0, 0, 0, 1], after(5_000));
+    assert_eq!(arrived(&mut network, after(5_010)), [(SERVER, None)]);
+}
+
+#[test]
+fn the_open_direction_of_a_one_way_cut_stalls_without_acknowledgements() {
+    let mut network = connected();
+    network.set_cut(NodeId(1), NodeId(0), Some(CutKind::Silent), NOW);
+    let mut count = 0;
+    for id in 0..200 {
+        let now = after(100 * i64::from(id));
+        count += arrived(&mut network, now).len();
+        request_at(&mut network, ApiKey::Produce, id, now);
+    }
+    assert_eq!(count, 3);
+    assert_eq!(network.reach(NodeId(0), NodeId(1)), silence());
+}
+
+#[test]
+fn a_machine_without_power_is_silent_and_resets_the_next_retransmission() {
     let mut network = connected();
     network.power_off(NodeId(1));
     network.close(SERVER, NOW);
     request(&mut network, ApiKey::Produce, 1);
-    assert_eq!(arrived(&mut network, LATER), []);
-    network.power_on(NodeId(1), NOW);
-    assert_eq!(arrived(&mut network, LATER), [(CLIENT, None)]);
+    assert_eq!(arrived(&mut network, after(4_000)), []);
+    network.power_on(NodeId(1));
+    assert_eq!(arrived(&mut network, after(6_500)), []);
+    assert_eq!(arrived(&mut network, after(7_000)), [(CLIENT, None)]);
 }
 
 #[test]

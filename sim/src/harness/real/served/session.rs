@@ -8,6 +8,7 @@ use super::recording::{InMemory, Recorded};
 use super::relay::Relay;
 use super::state::RealState;
 use crate::gateway::control::{Answer, Caller, Query};
+use crate::gateway::{reach_of_broker, silence};
 use crate::harness::backend::{
     Activity, Advanced, Cluster, ClusterState, Decision, Input, ListError, Output, ServiceEvent, Stepped,
     Steps, SystemEvent,
@@ -20,7 +21,7 @@ use crate::harness::run_history::audit::Audit;
 use crate::harness::run_history::conduct::Trouble;
 use crate::harness::run_history::coverage::Coverage;
 use crate::harness::run_history::{ClusterHistory, Ending, Observations, ServiceHistory};
-use crate::host::Clock;
+use crate::host::{Clock, Reach};
 use hyper::StatusCode;
 use kafka::collections::SortedMap;
 use kafka::ids::{BrokerId, TopicPartition};
@@ -52,7 +53,7 @@ pub(crate) struct RealSession<'p, 'a> {
     /// The time up to which the steps and the feed have been continued or postponed.
     continued_at: Time,
     /// Whether each broker accepts connections, as last reported.
-    listening: SortedMap<BrokerId, bool>,
+    listening: SortedMap<BrokerId, Reach>,
     ending: Option<Ending>,
     /// Why the run says nothing about Kafka.
     failure: OnceCell<Problem>,
@@ -152,15 +153,23 @@ impl<'p, 'a> RealSession<'p, 'a> {
         self.state.player.follow_client_faults();
         self.state.read_metadata();
         self.state.has_half_open_request = self.relay.has_half_open_request(self.state.player);
+        self.state.awaits_retransmission = self.relay.awaits_retransmission(self.state.player);
         self.read_offsets();
         self.read_logs(self.state.user_partitions());
         let cluster = &self.state.player.cluster;
         for node in cluster.layout.select(NodeKind::is_broker) {
             let broker = cluster.layout.kind(node).id().expect("a broker has an id");
-            // A machine without power is silent, and does not refuse.
-            let accepts = cluster.is_listening(node) || !cluster.network.has_power(node);
-            if self.listening.insert(broker, accepts) != Some(accepts) {
-                self.relay.outputs.push_back(Output::Listening { broker, accepts });
+            let machine = if !cluster.network.has_power(node) {
+                silence()
+            } else if cluster.is_listening(node) {
+                Reach::Open
+            } else {
+                Reach::Refused
+            };
+            let clients = cluster.layout.select(|kind| kind == NodeKind::Outside).into_iter();
+            let reach = reach_of_broker(clients.map(|client| cluster.network.reach(client, node)), machine);
+            if self.listening.insert(broker, reach) != Some(reach) {
+                self.relay.outputs.push_back(Output::Listening { broker, reach });
             }
         }
     }
@@ -205,7 +214,7 @@ impl<'p, 'a> RealSession<'p, 'a> {
     fn on_service_event(&mut self, event: ServiceEvent) {
         self.relay.observer.on_event(&event, self.now);
         match event {
-            ServiceEvent::Connects { instance, connection } => {
+            ServiceEvent::Connects { instance, connection, .. } => {
                 _ = self.relay.connecting.insert(connection, instance)
             }
             ServiceEvent::Exits { instance, .. } if !self.state().is_available() => {

@@ -31,6 +31,7 @@ pub(super) struct RealState<'p, 'a> {
     /// The groups that have asked to commit an offset.
     groups: BTreeMap<Arc<str>, GroupOffsets>,
     pub has_half_open_request: bool,
+    pub awaits_retransmission: bool,
 }
 
 impl<'p, 'a> RealState<'p, 'a> {
@@ -44,6 +45,7 @@ impl<'p, 'a> RealState<'p, 'a> {
             logs: BTreeMap::new(),
             groups: BTreeMap::new(),
             has_half_open_request: false,
+            awaits_retransmission: false,
         }
     }
 
@@ -202,6 +204,10 @@ impl ClusterState for RealState<'_, '_> {
 
     fn has_blocked_link(&self) -> bool {
         self.player.cluster.network.is_blocked()
+    }
+
+    fn awaits_retransmission(&self) -> bool {
+        self.awaits_retransmission
     }
 
     fn has_half_open_request(&self) -> bool {

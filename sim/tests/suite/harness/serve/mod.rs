@@ -5,6 +5,8 @@ mod chaos;
 mod controls;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod explanations;
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+mod hosts;
 mod ids;
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod images;
@@ -105,12 +107,31 @@ fn a_test_that_ends_during_a_failover_is_told_of_its_loss_although_another_topic
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn a_cut_decides_what_a_new_connection_gets() {
+    use std::io::ErrorKind::{ConnectionRefused, TimedOut};
+    let server = Server::start(&[]);
+    let address = server.brokers[0].parse().unwrap();
+    for (answer, error) in
+        [("silent", TimedOut), ("reset", ConnectionRefused), ("unreachable", ConnectionRefused)]
+    {
+        let link = r#""from": "clients", "to": "broker-0""#;
+        server.steps(&format!(r#"[{{"cut": {{{link}, "answer": "{answer}"}}}}, {{"run_for": "10ms"}}]"#));
+        let attempt = std::net::TcpStream::connect_timeout(&address, std::time::Duration::from_millis(200));
+        assert_eq!(attempt.unwrap_err().kind(), error, "{answer}");
+        server.steps(&format!(r#"[{{"heal": {{{link}}}, "allow_no_effect": true}}, {{"run_for": "10ms"}}]"#));
+        assert!(server.client(0, "shop").is_served(), "{answer}");
+    }
+    assert_eq!(server.stop().0, 0);
+}
+
+#[test]
 fn a_paused_or_unreachable_broker_is_silent_until_the_fault_ends() {
     let server = Server::start(&[]);
     for (fault, end) in [
         (r#"{"pause": "broker-0"}"#, r#"{"resume": "broker-0"}"#),
         (
-            r#"{"cut": {"from": "clients", "to": "broker-0"}}"#,
+            r#"{"cut": {"from": "clients", "to": "broker-0", "proxy": true}}"#,
             r#"{"heal": {"from": "clients", "to": "broker-0"}}"#,
         ),
         (r#"{"hold": {"from": "client:late", "api": "ApiVersions", "as": "it"}}"#, r#"{"release": "it"}"#),
@@ -286,6 +307,7 @@ fn bad_steps_are_refused_and_change_nothing() {
         (r#"[{"kill": "broker-1"}, {"kil": "broker-2"}]"#, 400, "did you mean `kill`"),
         (r#"[{"kill": "broker-1"}, {"kill": "leader of none-0"}]"#, 400, "there is no topic `none`"),
         (r#"[{"kill": "client:shop"}]"#, 400, "only network faults"),
+        (r#"[{"dns_outage": {"for": "1s"}}]"#, 400, "know the brokers by their ports"),
         (r#"[{"skip": "25h"}]"#, 400, "up to 24h"),
         (r#"[{"restart": "broker-1"}]"#, 409, "broker-1 is running"),
         (r#"[{"release": "all"}]"#, 409, "no effect"),
