@@ -24,6 +24,7 @@ pub mod log_transactions;
 pub mod mixed_releases;
 pub mod offset_topic_ids;
 pub mod partitioner;
+pub mod reachability;
 pub mod release_tables;
 pub mod replica_placement;
 pub mod request_checks;
