@@ -52,6 +52,7 @@ use crate::client::{
 use crate::collections::Collect;
 use crate::command::{MemberCommand, NodeCommand, StartAt};
 use crate::config::ConsumerConfig;
+use crate::endpoint::Endpoint;
 use crate::era::Era;
 use crate::ids::{BrokerId, CallId, NodeId, Offset, TopicPartition};
 use crate::messages::Response;
@@ -148,13 +149,9 @@ const MAX_IN_FLIGHT: usize = 100;
 
 impl Consumer {
     /// Creates a consumer that initially knows the `bootstrap` brokers (`bootstrap.servers`).
-    pub fn new(config: ConsumerConfig, era: Era, bootstrap: Vec<NodeId>) -> Consumer {
+    pub fn new(config: ConsumerConfig, era: Era, bootstrap: Vec<Endpoint>) -> Consumer {
         let settings = ClientSettings { max_in_flight: MAX_IN_FLIGHT, ..ClientSettings::from(&config) };
-        let mut client = NetworkClient::new(
-            era.clone(),
-            settings.by_rules(&era.rules),
-            bootstrap.into_iter().map(Into::into).collect(),
-        );
+        let mut client = NetworkClient::new(era.clone(), settings.by_rules(&era.rules), bootstrap);
         client.metadata.await_topics(era.rules.missing_topic.asks_again());
         client.metadata.creates_topics = config.allow_auto_create_topics && config.creates_topics;
         client.metadata.needs_creation_flag = !config.allow_auto_create_topics;

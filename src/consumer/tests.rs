@@ -23,7 +23,7 @@ fn consumer(release: &str, settings: &[(&str, &str)]) -> ConsumerBench {
     let era = Era::parse(release).expect("a release");
     let given: Vec<_> = settings.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
     let config = ConsumerConfig::new(&era, &given).expect("good settings");
-    Bench::new(Consumer::new(config, era.clone(), vec![NodeId(1)]), era)
+    Bench::new(Consumer::new(config, era.clone(), vec![NodeId(1).into()]), era)
 }
 
 /// Returns a consumer at offset 5 of `orders-0`. Broker 1 leads the partition in epoch 2. The consumer also knows

@@ -124,7 +124,7 @@ reasons! {
          like the newest ones.",
     Commands("commands"): "The simulator does not have this command or API call.",
     Security("security"): "Brokers and controllers do not authenticate or authorize each other.",
-    Addresses("addresses"): "Simulated nodes have names but no addresses, so there are no DNS lookups.",
+    Addresses("addresses"): "The simulator has no ports, and every simulated address is well-formed.",
     Formats("formats"): "The simulator does not convert or mix message formats.",
     LiveSettings("live-settings"): "Dynamic broker settings are simulated only for KRaft clusters.",
     Mixed("mixed"): "A simulated node cannot change its release during a run.",

@@ -46,6 +46,7 @@ mod transaction_manager;
 use crate::client::{Awaited, ClientSettings, ExponentialBackoff, NetworkClient};
 use crate::command::{ClientError, Delivery, NodeCommand, ProducerRecord, SendId, TransactionCommand};
 use crate::config::ProducerConfig;
+use crate::endpoint::Endpoint;
 use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId, NodeId, TopicPartition};
@@ -149,14 +150,10 @@ impl Producer {
     }
 
     /// Creates a producer that initially knows the `bootstrap` brokers (`bootstrap.servers`).
-    pub fn new(config: ProducerConfig, era: Era, bootstrap: Vec<NodeId>) -> Producer {
+    pub fn new(config: ProducerConfig, era: Era, bootstrap: Vec<Endpoint>) -> Producer {
         let settings =
             ClientSettings { max_in_flight: config.max_in_flight as usize, ..ClientSettings::from(&config) };
-        let mut client = NetworkClient::new(
-            era.clone(),
-            settings.by_rules(&era.rules),
-            bootstrap.into_iter().map(Into::into).collect(),
-        );
+        let mut client = NetworkClient::new(era.clone(), settings.by_rules(&era.rules), bootstrap);
         client.metadata.creates_topics = config.allow_auto_create_topics;
         client.set_rebootstrap_trigger(config.rebootstrap_trigger);
         client.set_max_idle(config.connections_max_idle);

@@ -22,7 +22,7 @@ pub(super) fn producer_among(release: &str, brokers: Era, settings: &[(&str, &st
     let era = Era::parse(release).expect("a release");
     let given: Vec<_> = settings.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
     let config = ProducerConfig::new(&era, &given).expect("good settings");
-    Bench::new(Producer::new(config, era, vec![NodeId(1), NodeId(2)]), brokers)
+    Bench::new(Producer::new(config, era, vec![NodeId(1).into(), NodeId(2).into()]), brokers)
 }
 
 /// Returns a test producer that knows the leaders of the topic `orders`: broker 1 leads partitions 0 and 1, and broker

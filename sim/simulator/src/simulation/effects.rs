@@ -2,12 +2,12 @@
 //! the requests. Also reports the actions to the event recorder.
 
 use crate::base::facts::{EventId, Fact, LifeEvent, MessageEvent, Side};
-use crate::base::nodes::{NodeSlot, Process};
+use crate::base::nodes::Process;
 use crate::base::record_name::RecordName;
 use crate::engine::kernel::Kernel;
 use crate::engine::kernel::probe::Category;
 use crate::engine::net::rules::Verdict;
-use crate::engine::net::{CONNECTION_SETUP_TIMEOUT, Replied, SYSTEM_CONNECT_TIMEOUT};
+use crate::engine::net::{Replied, SYSTEM_CONNECT_TIMEOUT};
 use crate::engine::packet::{Direction, Packet};
 use crate::engine::schedule::scheduler::Pending;
 use crate::engine::schedule::work::{Item, Work};
@@ -23,12 +23,7 @@ use kafka::log::conversion::as_in_the_log;
 use kafka::messages::{ApiKey, Request, Response};
 use kafka::node::{Channel, Effect, ExitReason, ReplyTo};
 use kafka::note::Note;
-use kafka::time::{Micros, Time};
-
-/// Returns the timeout of a node's attempt to open a connection. The node may cancel the attempt earlier.
-fn connect_timeout(slot: &NodeSlot) -> Micros {
-    if slot.process.is_client() { SYSTEM_CONNECT_TIMEOUT } else { CONNECTION_SETUP_TIMEOUT }
-}
+use kafka::time::Time;
 
 impl World {
     /// Carries out one action that a process requested, such as sending a message. `id` is the simulation event during
@@ -51,7 +46,7 @@ impl World {
                     "{node} connects to {to}, which does not exist"
                 );
                 let connection = network.connect(scheduler, (node, to, channel), address, leaves);
-                let gives_up = leaves + connect_timeout(self.nodes.slot(node));
+                let gives_up = leaves + SYSTEM_CONNECT_TIMEOUT;
                 scheduler.schedule(gives_up, 0, id, Pending::ConnectTimeOut(connection));
             }
             Effect::Disconnect { to, channel } => {

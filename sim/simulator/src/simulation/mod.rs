@@ -385,9 +385,14 @@ fn process_maker(spec: &WorldSpec) -> impl Fn(NodeId, &NodeSpec) -> Process + us
     let is_initial = |node: &NodeSpec| node.kind.is_broker() && node.starts_at != Time::NEVER;
     let brokers: Vec<NodeId> =
         (0..).zip(&spec.nodes).filter(|(_, node)| is_initial(node)).map(|(index, _)| NodeId(index)).collect();
+    let broker_id = |(index, node): (u16, &NodeSpec)| match &node.kind {
+        NodeKind::Broker(config) | NodeKind::Combined(config) => Some((config.id, NodeId(index))),
+        _ => None,
+    };
+    let ids: Vec<_> = (0..).zip(&spec.nodes).filter_map(broker_id).collect();
     let (quorum, client_ids) = (quorum(spec), Arc::new(client_ids(spec)));
     move |node, node_spec| {
-        let mut process = process(node, node_spec, &brokers, quorum.as_ref());
+        let mut process = process(node, node_spec, &brokers, &ids, quorum.as_ref());
         if let Process::Broker(broker) = &mut process {
             broker.set_client_ids(Arc::clone(&client_ids));
         }
@@ -439,8 +444,14 @@ fn format(node: NodeId, quorum: &QuorumConfig, spec: &WorldSpec, machine: &mut M
     }
 }
 
-/// Creates the process for a node specification.
-fn process(node: NodeId, spec: &NodeSpec, brokers: &[NodeId], quorum: Option<&Arc<QuorumConfig>>) -> Process {
+/// Creates the process for a node specification. `brokers` are the first brokers, and `ids` also has the later ones.
+fn process(
+    node: NodeId,
+    spec: &NodeSpec,
+    brokers: &[NodeId],
+    ids: &[(BrokerId, NodeId)],
+    quorum: Option<&Arc<QuorumConfig>>,
+) -> Process {
     let era = spec.era.clone();
     match &spec.kind {
         NodeKind::ZooKeeper => Process::ZooKeeper(ZooKeeper::new()),
@@ -456,12 +467,16 @@ fn process(node: NodeId, spec: &NodeSpec, brokers: &[NodeId], quorum: Option<&Ar
             let server = ControllerServer::new(*id, (**config).clone(), Arc::clone(quorum), era);
             Process::Controller(Box::new(server))
         }
-        NodeKind::Producer(config) => {
-            Process::Producer(Box::new(Producer::new(config.clone(), era, brokers.to_vec())))
-        }
-        NodeKind::Consumer(config) => {
-            Process::Consumer(Box::new(Consumer::new(config.clone(), era, brokers.to_vec())))
-        }
+        NodeKind::Producer(config) => Process::Producer(Box::new(Producer::new(
+            config.clone(),
+            era,
+            config.bootstrap.endpoints(ids, brokers),
+        ))),
+        NodeKind::Consumer(config) => Process::Consumer(Box::new(Consumer::new(
+            config.clone(),
+            era,
+            config.bootstrap.endpoints(ids, brokers),
+        ))),
         NodeKind::Admin => {
             Process::Admin(Box::new(AdminClient::new(&era, quorum.is_none(), brokers.to_vec())))
         }
