@@ -476,3 +476,22 @@ fn a_leaderless_partition_causes_a_metadata_request_after_every_back_off() {
     bench.answer_metadata(&[1, 2], &[(Some(2), 2)]);
     assert_eq!(bench.take(ApiKey::Produce).to, NodeId(2));
 }
+
+#[test]
+fn a_bootstrap_connection_carries_records_only_if_the_broker_advertises_its_host() {
+    use crate::endpoint::{Address, Host};
+    for is_advertised in [true, false] {
+        let mut bench = producer("2.8", &[]);
+        send(&mut bench, 0, 0);
+        let sent = bench.take(ApiKey::Metadata);
+        let id = i32::from(sent.to.0);
+        let mut response = crate::client::testing::metadata(&[id], &[(Some(id), 0)]);
+        if !is_advertised {
+            response.brokers[0].1.host = Host::Address(Address::Stable(sent.to));
+        }
+        bench.answer(&sent, response);
+        assert_eq!(bench.take(ApiKey::Produce).to, sent.to);
+        let expected = if is_advertised { (1, 0) } else { (2, 1) };
+        assert_eq!((bench.connects.len(), bench.disconnects.len()), expected);
+    }
+}

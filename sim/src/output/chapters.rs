@@ -260,6 +260,22 @@ pub(super) const CHAPTERS: &[Chapter] = &[
         order: &["retry-duplicates", "reorder-in-flight", "stale-metadata-response", "all-brokers-replaced"],
     },
     Chapter {
+        name: "network",
+        about: "how names, addresses and listeners decide whom a client or a broker reaches",
+        order: &[
+            "wrong-advertised-listener",
+            "blocked-listener",
+            "silent-bootstrap-address",
+            "pods-with-new-addresses",
+            "replaced-addresses-refuse",
+            "replaced-addresses-are-silent",
+            "address-of-another-broker",
+            "caches-during-a-roll",
+            "cached-address-of-a-leader",
+            "stable-addresses",
+        ],
+    },
+    Chapter {
         name: "producer",
         about: "how a producer writes each record once, and in order",
         order: &[

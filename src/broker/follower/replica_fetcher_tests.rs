@@ -576,3 +576,23 @@ fn an_incremental_fetch_lists_changes_and_forgets_delayed_partitions() {
         FetchResponse { error: Some(ErrorCode::FETCH_SESSION_ID_NOT_FOUND), ..FetchResponse::of(vec![]) };
     assert_eq!(fixture.answer(Ok(unknown.into())), "Fetch t-0@2 e3 last 3");
 }
+
+#[test]
+fn a_fetcher_follows_the_connection_settings_of_its_broker() {
+    let seconds_left =
+        |fixture: &Fixture| fixture.fetchers.deadline().unwrap().since(fixture.env.now).0 / 1_000_000;
+    let setup =
+        [("socket.connection.setup.timeout.ms", "4000"), ("socket.connection.setup.timeout.max.ms", "4000")];
+    for (release, settings, seconds) in
+        [("2.6", &[][..], 30..=30), ("2.7", &[], 8..=12), ("4.4", &setup, 4..=4)]
+    {
+        let mut fixture = Fixture::with(Era::parse(release).unwrap(), settings);
+        fixture.follows("t-0", &[], 0, 1);
+        assert_eq!(fixture.actions(), "connect");
+        assert!(seconds.contains(&seconds_left(&fixture)), "{release}");
+    }
+    let mut fixture = Fixture::with(Era::parse("4.4").unwrap(), &[("connections.max.idle.ms", "7000")]);
+    fixture.follows("t-0", &[], 0, 1);
+    fixture.connected();
+    assert_eq!(seconds_left(&fixture), 7, "a fetch without a response leaves the connection idle");
+}

@@ -50,7 +50,7 @@ use kafka::broker::Broker;
 use kafka::collections::{Collect, SortedMap};
 use kafka::command::NodeCommand;
 use kafka::consumer::Consumer;
-use kafka::ids::NodeId;
+use kafka::ids::{BrokerId, NodeId};
 use kafka::producer::Producer;
 use kafka::quorum::server::ControllerServer;
 use kafka::raft::{QuorumConfig, Voter, voters};
