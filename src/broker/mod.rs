@@ -47,6 +47,7 @@ pub use crate::quota::QuotaReplay;
 use crate::command::NodeCommand;
 use crate::common::Component;
 use crate::config::{BrokerConfig, LogDirsConfig};
+use crate::endpoint::Endpoints;
 use crate::era::Era;
 use crate::error::ErrorCode;
 use crate::group::coordinator::GroupCoordinator;
@@ -162,6 +163,11 @@ impl Broker {
     /// Returns the broker's `broker.id`.
     pub fn id(&self) -> BrokerId {
         self.data.config.id
+    }
+
+    /// Returns the hosts that this process advertises.
+    pub fn endpoints(&self) -> Endpoints {
+        self.data.endpoints
     }
 
     /// Returns the broker epoch that this process has got from a KRaft controller.

@@ -29,7 +29,7 @@ impl NetworkClient {
     }
 
     /// Returns the host that the client has for a route at this moment.
-    pub(super) fn host_of(&self, route: Route) -> Host {
+    pub fn host_of(&self, route: Route) -> Host {
         let learnt = || self.hosts.iter().find(|(known, _)| *known == route).map(|(_, host)| *host);
         self.bootstrap.host_of(route).or_else(learnt).unwrap_or(Host::Name(route.node))
     }

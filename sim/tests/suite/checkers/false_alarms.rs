@@ -13,7 +13,7 @@ use trial::internal::parse::parse;
 
 /// Runs a scenario in each release listed in its `verdicts`, and returns the violated properties. Panics if a step or
 /// an expectation fails.
-fn violations(text: &str) -> Vec<String> {
+pub fn violations(text: &str) -> Vec<String> {
     let parsed = parse(Source::of("case.json", text)).unwrap_or_else(|problem| panic!("{problem}\n{text}"));
     let ready = validate(parsed, None, &[]).unwrap_or_else(|problem| panic!("{problem}"));
     let mut violated = Vec::new();

@@ -108,7 +108,7 @@ fn time_of_cause(case: &Value, options: &str) -> (u64, Option<String>) {
     cluster.as_object_mut().unwrap().extend(case["cluster"].as_object().cloned().unwrap_or_default());
     let release = case["release"].as_str().unwrap_or("4.4");
     let file = json!({
-        "format": 3, "title": "t", "cluster": cluster, "steps": case["steps"], "verdicts": { release: "holds" },
+        "format": 4, "title": "t", "cluster": cluster, "steps": case["steps"], "verdicts": { release: "holds" },
     });
     let wait = case["wait"].as_str().unwrap();
     let story = case["story"].as_str().unwrap_or("c.json");
@@ -174,5 +174,50 @@ fn the_stories_of_causes_without_a_setting_have_those_causes() {
         let ran =
             Folder::with(&[]).trial(&format!("why {story} --failure {wait} --budget 1ms --format json"));
         ran.says(0, &[&format!(r#""cause":"{cause}""#)]);
+    }
+}
+
+#[test]
+fn the_network_gets_its_own_parts_and_remedies() {
+    let write = |value: &str| json!({ "produce": { "to": "t-0", "value": value } });
+    let link = json!({ "from": "producer-1", "to": "broker-0" });
+    let stop = |broker: &str| [json!({ "shutdown": broker }), json!({ "run_for": "2s" })];
+    let start = |broker: &str, key: &str, value: &str| json!({ "restart": { "node": broker, key: value } });
+    let moved = [&stop("broker-0")[..], &[start("broker-0", "address", "new")]].concat();
+    let taken =
+        [&moved[..], &stop("broker-1"), &[start("broker-1", "address", "former of broker-0")]].concat();
+    let blocked = json!({ "cut": { "from": "producer-1", "to": "broker-0", "listener": "clients" } });
+    let healed = json!({ "when": { "acked": "m1", "after": "14s", "do": [{ "heal": link }] } });
+    let outage = [
+        json!({ "run_for": "40s" }),
+        json!({ "dns_outage": { "for": "30s" } }),
+        json!({ "reset": { "between": ["producer-1", "broker-0"] } }),
+    ];
+    let late = [&stop("broker-0")[..], &[start("broker-0", "ready_after", "20s")]].concat();
+    let refusing = json!({ "network": { "vacant": "reset" } });
+    let localhost = json!({ "advertise": { "clients": "localhost" } });
+    let slow_dns = json!({ "network": { "vacant": "reset", "dns": { "cache": "1s", "delay": "20s" } } });
+    for (cluster, faults, cause, words) in [
+        (json!({}), &[json!({ "cut": link }), healed][..], "retransmission", "request.timeout.ms=15000"),
+        (json!({}), &[blocked][..], "blocked-listener", "the listener for clients of broker-0 is blocked"),
+        (localhost, &[][..], "wrong-listener", "broker-0 advertises localhost on its listener for clients"),
+        (refusing.clone(), &moved[..], "cached-address", "networkaddress.cache.ttl"),
+        (slow_dns, &moved[..], "vacant-address", "a load balancer or a Service"),
+        (refusing.clone(), &taken[..], "wrong-broker", "producer-1 reaches broker-1"),
+        (json!({}), &outage[..], "dns-outage", "cannot resolve the name of broker-0"),
+        (refusing, &late[..], "not-ready", "does not lead to it yet"),
+    ] {
+        let mut cluster: Value = cluster;
+        cluster["brokers"] = 3.into();
+        cluster["topics"] = json!({ "t": { "assignment": [[0]] } });
+        let steps =
+            [&[write("m1"), json!({ "run_for": "1s" })], faults, &[write("m2"), json!({ "run_for": "70s" })]]
+                .concat();
+        let file =
+            json!({ "title": "t", "cluster": cluster, "steps": steps, "verdicts": { "4.3": "holds" } });
+        let folder = Folder::with(&[("c.json", &file.to_string())]);
+        let ran = folder.trial("why c.json --failure write-wait --futures 0 --format json");
+        ran.says(0, &[&format!(r#""cause":"{cause}""#), words]);
+        assert_eq!(ran.out.contains("is cut"), cause == "retransmission", "{}", ran.out);
     }
 }

@@ -24,7 +24,8 @@ pub(crate) const INFO: Property = Property {
 };
 
 exceptions! {
-    /// Every broker that the client knows is down. It does not return to its bootstrap servers (KIP-899).
+    /// Every broker that the client knows is down, or has left its advertised address. The client does not return to
+    /// its bootstrap servers (KIP-899).
     NoKnownBroker,
     /// The group has no coordinator, or its application cannot finish a transaction: the output topic is deleted or
     /// waits for a replica that is down, or a transaction coordinator cannot write.

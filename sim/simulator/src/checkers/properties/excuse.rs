@@ -5,8 +5,9 @@
 //! other replica is running. Kafka is right to wait, because only the ISR members are sure to have all committed
 //! records.
 //!
-//! A client may know no running broker: every broker in its last metadata is down. It keeps retrying those brokers and
-//! never returns to its bootstrap servers (until KIP-899, which is opt-in up to 3.9).
+//! A client may know no running broker: every broker in its last metadata is down, or has given up the address that it
+//! advertised. It keeps retrying those and never returns to its bootstrap servers (until KIP-899, which is opt-in up to
+//! 3.9). An outdated lookup of a name is no excuse, because the client can repeat it.
 
 use crate::base::nodes::{Nodes, Process, Status};
 use crate::checkers::findings::Context;
@@ -15,8 +16,10 @@ use crate::history::observation::empty_isr::EmptyIsr;
 use crate::history::observation::groups_seen::led_offsets_partition;
 use crate::history::observation::history::History;
 use crate::history::observation::present::{known_brokers, last_stable, leader_view};
+use kafka::broker::Broker;
 use kafka::collections::SortedSet;
 use kafka::consumer::Consumer;
+use kafka::endpoint::Host;
 use kafka::ids::{BrokerId, NodeId, Offset, Topic, TopicPartition};
 use kafka::transaction::TRANSACTION_STATE_TOPIC;
 
@@ -38,10 +41,20 @@ pub fn excuses(history: &History, nodes: &Nodes) -> Vec<Excuse> {
     history.partitions().filter_map(of).collect()
 }
 
-/// Returns whether every broker that a client knows is down.
+/// Returns whether every broker that a client knows is down, or no longer advertises the address that the client has.
 pub fn knows_nobody(client: NodeId, nodes: &Nodes) -> bool {
-    known_brokers(client, nodes)
-        .is_some_and(|known| known.iter().all(|node| nodes.slot(*node).status == Status::Down))
+    let network = match &*nodes.slot(client).process {
+        Process::Producer(producer) => producer.network_client(),
+        Process::Consumer(consumer) => consumer.network_client(),
+        _ => return false,
+    };
+    let is_lost = |node: &NodeId| {
+        let known = network.host_of((*node).into());
+        let has_left =
+            |broker: &Broker| matches!(known, Host::Address(_)) && known != broker.endpoints().clients;
+        nodes.slot(*node).status == Status::Down || nodes.broker(*node).is_some_and(has_left)
+    };
+    known_brokers(client, nodes).is_some_and(|known| known.iter().all(is_lost))
 }
 
 /// Returns whether a consumer's application has ended, keeps getting exceptions that need an operator, or is blocked in

@@ -24,8 +24,8 @@ pub(crate) const INFO: Property = Property {
 };
 
 exceptions! {
-    /// The coordinator cannot write, every broker that the consumer knows is down, or its application cannot finish a
-    /// transaction.
+    /// The coordinator cannot write, every broker that the consumer knows is down or has left its advertised address,
+    /// or its application cannot finish a transaction.
     Unreachable,
     /// Another consumer has the `group.instance.id`. The error must be FENCED_INSTANCE_ID or UNRELEASED_INSTANCE_ID.
     TakenInstanceId,

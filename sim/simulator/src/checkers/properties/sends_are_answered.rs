@@ -24,7 +24,8 @@ pub(crate) const INFO: Property = Property {
 };
 
 exceptions! {
-    /// Every broker that the client knows is down. It does not return to its bootstrap servers (KIP-899).
+    /// Every broker that the client knows is down, or has left its advertised address. The client does not return to
+    /// its bootstrap servers (KIP-899).
     NoKnownBroker,
     /// The call uses `acks=all` and the ISR is smaller than `min.insync.replicas`, so that a producer up to 2.0 retries
     /// forever. Or the call is transactional, and a coordinator cannot write, a partition has no leader, or an ISR is

@@ -22,7 +22,7 @@ pub(crate) const INFO: Property = Property {
 
 exceptions! {
     /// There is no active controller, the partition or a transaction coordinator cannot write, or every broker that the
-    /// producer knows is down.
+    /// producer knows is down or has left its advertised address.
     Blocked,
     /// A record of the producer or of its coordinator is too large. The call must have failed with MESSAGE_TOO_LARGE or
     /// RECORD_LIST_TOO_LARGE.
