@@ -86,6 +86,8 @@ pub enum Channel {
     /// A connection from a partition leader to the transaction coordinator, to verify that a transaction is open
     /// (KIP-890).
     AddPartitionsToTxn,
+    /// A connection from a broker to a share coordinator or a partition leader, for the state of share groups.
+    SharePersister,
 }
 
 /// A change in the state of a connection, reported to the node that opened it.

@@ -459,7 +459,9 @@ impl Broker {
             Channel::TxnMarkers | Channel::AddPartitionsToTxn => {
                 self.data.on_transaction_channel(to, channel, event, env);
             }
-            Channel::Coordinator => self.data.on_persister_input(Input::Channel { to, channel, event }, env),
+            Channel::SharePersister => {
+                self.data.on_persister_input(Input::Channel { to, channel, event }, env)
+            }
             Channel::Fetcher(id) => {
                 self.data.fetchers.on_channel(to, id, event, &mut self.data.replicas, env);
             }

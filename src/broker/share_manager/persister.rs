@@ -206,7 +206,7 @@ impl Persister {
     pub fn send(&mut self, partitions: i32, data: &mut DataPlane, env: &mut Env<'_>) {
         let now = env.now;
         let is_connecting = |network: &NetworkClient, node: NodeId| {
-            network.link(Route { node, channel: Channel::Coordinator }, now) == Link::Connecting
+            network.link(Route { node, channel: Channel::SharePersister }, now) == Link::Connecting
         };
         let awaited =
             Vec::from_iter(self.unsent.keys().copied().filter(|node| is_connecting(&self.network, *node)));
@@ -235,7 +235,7 @@ impl Persister {
             }
             match data.replicas.metadata.live_leader(partition) {
                 Some((_, leader)) => {
-                    self.network.learn(leader.for_brokers(), Channel::Coordinator);
+                    self.network.learn(leader.for_brokers(), Channel::SharePersister);
                     self.unsent.entry(leader.node).or_default().push(call);
                 }
                 None => self.fail(call, false, ErrorCode::COORDINATOR_NOT_AVAILABLE, env),
@@ -243,7 +243,7 @@ impl Persister {
         }
         self.reconnect_at = Time::NEVER;
         for node in Vec::from_iter(self.unsent.keys().copied()) {
-            let route = Route { node, channel: Channel::Coordinator };
+            let route = Route { node, channel: Channel::SharePersister };
             match self.network.ready(route, env) {
                 Readiness::Ready => self.send_to(route, env),
                 Readiness::NotBefore(at) => self.reconnect_at = self.reconnect_at.min(at),

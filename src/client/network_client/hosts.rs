@@ -79,6 +79,11 @@ impl NetworkClient {
         let connection = &mut self.connections[index];
         let Route { node: wanted, channel } = connection.route;
         connection.reached = reached;
+        if reached != wanted && self.settings.is_for_tools {
+            // The connection would outlive the tool, and mislead all later ones.
+            env.push(Effect::Disconnect { to: wanted, channel });
+            return self.on_disconnect(index, Loss::OnPurpose, env);
+        }
         // Any broker will do for an entry of `bootstrap.servers`.
         if reached == wanted || connection.is_bootstrap {
             return self.on_connected(index, peer, env);

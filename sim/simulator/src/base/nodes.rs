@@ -280,7 +280,10 @@ impl Nodes {
     /// are refused: a combined broker and KRaft controller already accepts connections to its controller. `channel`
     /// gives the kind of connection.
     pub fn is_closed(&self, node: NodeId, channel: Channel) -> bool {
-        let is_for_broker = matches!(channel, Channel::Data | Channel::Coordinator | Channel::Fetcher(_));
+        let is_for_broker = matches!(
+            channel,
+            Channel::Data | Channel::Coordinator | Channel::Fetcher(_) | Channel::SharePersister
+        );
         is_for_broker && self.broker(node).is_some_and(Broker::is_closed)
     }
 

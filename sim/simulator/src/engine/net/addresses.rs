@@ -151,9 +151,11 @@ impl Addresses {
     pub fn listener_of(&self, channel: Channel) -> Listener {
         match channel {
             Channel::Data | Channel::Coordinator => Listener::Clients,
-            Channel::Fetcher(_) | Channel::Controller | Channel::TxnMarkers | Channel::AddPartitionsToTxn => {
-                Listener::Brokers
-            }
+            Channel::Fetcher(_)
+            | Channel::Controller
+            | Channel::TxnMarkers
+            | Channel::AddPartitionsToTxn
+            | Channel::SharePersister => Listener::Brokers,
             // With ZooKeeper, the controller is a broker.
             Channel::ToController if self.has_zookeeper => Listener::Brokers,
             Channel::ToController

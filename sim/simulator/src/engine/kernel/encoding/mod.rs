@@ -86,6 +86,7 @@ pub fn channel(hash: &mut RunningHash, peer: NodeId, channel: Channel) {
         Channel::Forwarding => (9, 0),
         Channel::TxnMarkers => (10, 0),
         Channel::AddPartitionsToTxn => (11, 0),
+        Channel::SharePersister => (12, 0),
     };
     hash.put(kind | u64::from(number) << 8 | u64::from(peer.0) << 16);
 }
