@@ -61,11 +61,6 @@ pub(crate) use ends::Arrival;
 pub use ends::{Loss, Replied};
 pub use retransmission::SYSTEM_CONNECT_TIMEOUT;
 
-/// The simulator's connect timeout for brokers and tools of all releases. The value is the default of
-/// `socket.connection.setup.timeout.ms` (KIP-601, added in 2.7). Real releases before 2.7 waited for the operating
-/// system's timeout, 134 s on Linux, unless a request timed out first.
-pub const CONNECTION_SETUP_TIMEOUT: Micros = Micros(10_000_000);
-
 /// The simulated network: its links, its connections, and the injected faults that hold, delay or drop messages.
 #[derive(Clone)]
 pub struct Network {

@@ -237,7 +237,10 @@ impl<'a> Scene<'a> {
         let mut own = self.kernel.network.connections.all().filter(|connection| {
             let is_of_broker = connection.opener == broker || connection.acceptor == broker;
             is_of_broker
-                && !matches!(connection.channel, Channel::Data | Channel::Coordinator | Channel::Fetcher(_))
+                && !matches!(
+                    connection.channel,
+                    Channel::Data | Channel::Coordinator | Channel::Fetcher(_) | Channel::SharePersister
+                )
         });
         let held = own.find_map(|connection| self.held_on(connection));
         held.or_else(|| self.disk_wait(broker, &[DiskUser::Raft, DiskUser::Handler]))
