@@ -94,8 +94,9 @@ impl Session {
 
     fn check_allowed(&self, file: &ValidScenario) -> Result<(), Problem> {
         let Some(challenge) = &file.scenario().challenge else {
-            let is_of_network =
-                |step: &Step| matches!(step, Step::SlowLink(_) | Step::Advertise(_) | Step::DnsOutage(_));
+            let is_of_network = |step: &Step| {
+                matches!(step, Step::SlowLink(_) | Step::Restart(_) | Step::Advertise(_) | Step::DnsOutage(_))
+            };
             let mut others = self.steps.iter().filter(|step| !is_of_network(step));
             return others.try_for_each(|step| allows_step(&FaultKind::ALL, &[], step));
         };

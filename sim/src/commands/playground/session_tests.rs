@@ -134,6 +134,11 @@ fn a_challenge_refuses_what_it_does_not_allow() {
     for (name, actions, error) in [
         ("01-replicas", json!({ "steps": steps("kill broker-0") }), "only in broker-1, broker-2"),
         ("01-replicas", json!({ "steps": steps("pause broker-1") }), "`pause` is not allowed"),
+        (
+            "01-replicas",
+            json!({ "steps": [{ "kill": "broker-1" }, { "restart": { "node": "broker-1", "address": "new" } }] }),
+            "with `address` or `ready_after` is not allowed",
+        ),
         ("02-high-watermark", json!({ "steps": steps("cut broker-0 producer-1") }), "only in broker-1"),
         ("01-replicas", json!({ "era": "3.9" }), "does not offer Kafka 3.9"),
         ("05-acks", json!({ "set": { "acks": 0 } }), "does not offer `acks=0`"),

@@ -148,6 +148,10 @@ pub fn allows_step(faults: &[FaultKind], nodes: &[String], step: &Step) -> Resul
         let problem = Problem::new(format!("the step `{}` is not allowed here", step.verb()));
         return Err(problem.help(format!("expected {}", either(&verbs))));
     }
+    if matches!(step, Step::Restart(restart) if restart.address.is_some() || restart.ready_after.is_some()) {
+        let problem = Problem::new("a `restart` with `address` or `ready_after` is not allowed here");
+        return Err(problem.help("expected only the name of the node"));
+    }
     let hit = match step {
         Step::Cut(Cut { from, to, .. }) | Step::Heal(Link { from, to }) => {
             // Every link needs a listed end, so one of the two sides must consist of listed nodes.
