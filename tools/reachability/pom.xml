@@ -1,4 +1,4 @@
-<!-- The recorder of producers that cannot reach their brokers. sim/vectors/reachability/README.md says how to run it. -->
+<!-- The recorder of producers that cannot reach their brokers. See sim/vectors/reachability/README.md. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>trial</groupId>
