@@ -222,7 +222,11 @@ impl<'a> Session<'a> {
         }
         while let Some(notice) = self.run.next_notice() {
             let output = match notice {
-                Notice::ListDone { id, outcome } => Output::StepsDone { id, outcome },
+                Notice::ListDone { id, outcome } => {
+                    // The caller may connect as soon as it has its answer.
+                    self.front.report_ports(self.run.world());
+                    Output::StepsDone { id, outcome }
+                }
                 Notice::Skip { until, expire } => {
                     self.front.begin_skip(self.run.world().now(), until, expire);
                     Output::Skipping { until }

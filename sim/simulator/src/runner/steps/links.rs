@@ -179,7 +179,12 @@ impl Act<Cut> for verb::Cut {
     }
 
     fn needs(cut: &Cut, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
-        Some(Needs::links(links(run, &cut.from, &cut.to, !cut.one_way)))
+        let links = links(run, &cut.from, &cut.to, !cut.one_way);
+        // A cut of all real clients stops their SYNs at the brokers' ports, where the simulated network sees none.
+        let all_clients = run.world.nodes.external().next().filter(|_| !cut.proxy);
+        let closes_ports =
+            all_clients.is_some_and(|all| links.iter().any(|(from, to)| [*from, *to].contains(&all)));
+        Some(if closes_ports { Needs::Time } else { Needs::links(links) })
     }
 }
 

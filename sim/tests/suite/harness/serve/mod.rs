@@ -119,7 +119,7 @@ fn a_cut_decides_what_a_new_connection_gets() {
         server.steps(&format!(r#"[{{"cut": {{{link}, "answer": "{answer}"}}}}, {{"run_for": "10ms"}}]"#));
         let attempt = std::net::TcpStream::connect_timeout(&address, std::time::Duration::from_millis(200));
         assert_eq!(attempt.unwrap_err().kind(), error, "{answer}");
-        server.steps(&format!(r#"[{{"heal": {{{link}}}, "allow_no_effect": true}}, {{"run_for": "10ms"}}]"#));
+        server.steps(&format!(r#"[{{"heal": {{{link}}}}}]"#));
         assert!(server.client(0, "shop").is_served(), "{answer}");
     }
     assert_eq!(server.stop().0, 0);
