@@ -147,6 +147,7 @@ fn of_client(note: &ClientNote) -> Shown {
         | ClientNote::CoordinatorBusy
         | ClientNote::Rebootstraps
         | ClientNote::AddressReused { .. }
+        | ClientNote::AdvertisedHostFailed { .. }
         | ClientNote::TopicForgotten { .. }
         | ClientNote::IdleConnectionClosed { .. }
         | ClientNote::ConnectionLost { .. }

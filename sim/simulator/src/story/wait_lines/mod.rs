@@ -485,6 +485,9 @@ impl WaitContext<'_> {
     fn no_reachable_broker(&self) -> Option<String> {
         let known = known_brokers(self.client, self.nodes)?;
         let is_down = |node: &NodeId| self.nodes.slot(*node).status == Status::Down;
+        if known.is_empty() {
+            return Some("no host of bootstrap.servers can be resolved".to_owned());
+        }
         if known.iter().all(is_down) {
             return Some("every broker the client knows is down".to_owned());
         }
