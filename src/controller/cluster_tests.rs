@@ -179,7 +179,8 @@ fn a_controller_whose_session_expires_is_replaced_and_resigns() {
         let mut bench = cluster(era);
         create_topic(&mut bench, "t", &[&[1, 2], &[2, 1]]);
         bench.expire(0);
-        bench.advance(Micros::from_millis(1_000));
+        // The client learns of the expiry when it reconnects, after one second and a random part of another.
+        bench.advance(Micros::from_millis(2_000));
         assert_eq!(epochs(&bench).iter().flatten().collect::<Vec<_>>(), [&2], "{era}: exactly one");
         assert_eq!(bench.zookeeper.children(znode::BROKER_IDS), ["1", "2", "3"], "{era}");
         operate(&mut bench, Op::Delete { path: znode::CONTROLLER.into(), version: None });

@@ -376,7 +376,7 @@ fn connecting_and_fetching_time_out_if_the_leader_is_silent() {
     let mut fixture = Fixture::new("2.8");
     fixture.follows("a-0", &[0], 0, 3);
     fixture.actions();
-    assert_eq!(fixture.wake(), "30000 ms: disconnect", "while connecting");
+    assert_eq!(fixture.wake(), "8000 ms: disconnect", "the shortest jitter of the setup timeout of 10 s");
     assert_eq!(fixture.wake(), "1000 ms: ");
     assert_eq!(fixture.wake(), "1000 ms: connect");
     fixture.connected();
