@@ -179,7 +179,8 @@ impl Act<Cut> for verb::Cut {
     }
 
     fn needs(cut: &Cut, run: &Runner<'_>, _: &At<'_>) -> Option<Needs> {
-        let links = links(run, &cut.from, &cut.to, !cut.one_way);
+        // Without a proxy, a cut in one direction also stops the acknowledgements of the other.
+        let links = links(run, &cut.from, &cut.to, !(cut.one_way && cut.proxy));
         // A cut of all real clients stops their SYNs at the brokers' ports, where the simulated network sees none.
         let all_clients = run.world.nodes.external().next().filter(|_| !cut.proxy);
         let closes_ports =
