@@ -181,7 +181,7 @@ fn the_stories_of_causes_without_a_setting_have_those_causes() {
 fn the_network_gets_its_own_parts_and_remedies() {
     let write = |value: &str| json!({ "produce": { "to": "t-0", "value": value } });
     let link = json!({ "from": "producer-1", "to": "broker-0" });
-    let stop = |broker: &str| [json!({ "shutdown": broker }), json!({ "run_for": "2s" })];
+    let stop = |broker: &str| [json!({ "shutdown": broker }), json!({ "run_for": "3s" })];
     let start = |broker: &str, key: &str, value: &str| json!({ "restart": { "node": broker, key: value } });
     let moved = [&stop("broker-0")[..], &[start("broker-0", "address", "new")]].concat();
     let taken =
