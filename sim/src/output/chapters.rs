@@ -261,8 +261,11 @@ pub(super) const CHAPTERS: &[Chapter] = &[
     },
     Chapter {
         name: "network",
-        about: "how names, addresses and listeners decide whom a client or a broker reaches",
+        about: "how TCP, names, addresses and listeners decide whom a node reaches, and when",
         order: &[
+            "backoff-after-heal",
+            "request-of-closed-socket",
+            "one-way-cut",
             "wrong-advertised-listener",
             "blocked-listener",
             "silent-bootstrap-address",
@@ -270,6 +273,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "replaced-addresses-refuse",
             "replaced-addresses-are-silent",
             "address-of-another-broker",
+            "follower-at-wrong-broker",
             "caches-during-a-roll",
             "cached-address-of-a-leader",
             "stable-addresses",
