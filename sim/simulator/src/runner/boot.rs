@@ -12,6 +12,7 @@ use super::{Runner, Stop, Unmet};
 use crate::engine::kernel::changes::LooksAt;
 use crate::language::check::internal_topics;
 use crate::language::check::validate::ValidScenario;
+use crate::language::grammar::network::HostWord;
 use crate::language::syntax::problem::Problem;
 use crate::language::syntax::source::Path;
 use crate::simulation::World;
@@ -102,19 +103,27 @@ impl Runner<'_> {
             return Ok(());
         }
         let observed = ClusterView(&self.world);
-        let instead = observed
-            .0
-            .nodes
-            .control_plane()
-            .partitions()
-            .into_iter()
-            .map(|of| observed.state_in_words(of))
-            .collect();
+        let partitions = observed.0.nodes.control_plane().partitions();
+        let states = partitions.into_iter().map(|of| observed.state_in_words(of));
+        let instead = self.wrong_listener().into_iter().chain(states).collect();
         let what = format!(
             "the cluster did not come up: timed out after {seconds} s waiting until {what}",
             seconds = PATIENCE.0 / 1_000_000
         );
         Err(Stop::Unmet(Unmet { what, instead, place: self.place(path) }))
+    }
+
+    /// Describes the entry of `cluster.advertise` that keeps the servers from reaching each other, if there is one.
+    fn wrong_listener(&self) -> Option<String> {
+        let advertise = &self.ready.scenario().cluster.advertise;
+        let (key, remedy) = match (advertise.controllers, advertise.brokers) {
+            (Some(HostWord::Localhost), _) => ("controllers", "use `name`, `address` or `stable`"),
+            (_, Some(HostWord::Localhost)) => ("brokers", "the step `advertise` sets it after the start"),
+            _ => return None,
+        };
+        Some(format!(
+            "`advertise.{key}` is `localhost`, so each server connects to its own machine; {remedy}"
+        ))
     }
 }
 

@@ -8,6 +8,11 @@ use trial::internal::parse::read_text;
 
 /// Runs the steps and ten more seconds in a release. Returns the error if that fails, or a step has no effect.
 fn play(release: &str, steps: &Value) -> Result<RunResult, String> {
+    play_with(&json!({}), release, steps)
+}
+
+/// Like [`play`], with a value for `cluster.advertise`.
+fn play_with(advertise: &Value, release: &str, steps: &Value) -> Result<RunResult, String> {
     let mut steps = steps.as_array().expect("a list of steps").clone();
     steps.push(json!({ "run_for": "10s" }));
     let scenario = json!({
@@ -15,6 +20,7 @@ fn play(release: &str, steps: &Value) -> Result<RunResult, String> {
         "title": "Addresses",
         "cluster": {
             "brokers": 3,
+            "advertise": advertise,
             "topics": { "orders": { "assignment": [[0, 1, 2]] } },
             "clients": { "producer-1": { "acks": "all" } },
         },
@@ -126,5 +132,13 @@ fn a_blocked_listener_for_clients_leaves_the_isr_alone() {
     ]);
     for release in ["2.8", "4.4"] {
         assert!(play(release, &steps).unwrap().verdict.holds());
+    }
+}
+
+#[test]
+fn a_cluster_that_cannot_start_names_its_wrong_listener() {
+    for listener in ["brokers", "controllers"] {
+        let error = play_with(&json!({ listener: "localhost" }), "2.8", &json!([])).err().unwrap();
+        assert!(error.contains(&format!("`advertise.{listener}` is `localhost`")), "{error}");
     }
 }
