@@ -145,7 +145,7 @@ fn steps_without_effect_are_reported() {
         ),
         (
             vec![r#"{ "slow_link": { "from": "broker-0", "to": "broker-1", "latency": "1ms" } }"#, SECOND],
-            "2 `slow_link` had no effect: the network link already has the latency, jitter and bandwidth that this step sets",
+            "2 `slow_link` had no effect: the network link already has the values that this step sets",
         ),
         (
             vec![r#"{ "sync_clock": "broker-1" }"#, SECOND],

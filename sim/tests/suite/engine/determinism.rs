@@ -124,5 +124,5 @@ fn a_world_is_send_sync_and_clone() {
 fn a_fixed_run_has_its_recorded_hash() {
     // The expected hash of this run changes if the encoding of events, the latencies or the simulated CPU costs change.
     // It must be the same on every machine, in every build, and inside or outside a madsim runtime.
-    assert_eq!(run(&mut workload(11), 3, |_, _| ()), (644, 12574244036494945692));
+    assert_eq!(run(&mut workload(11), 3, |_, _| ()), (610, 15160373521962122562));
 }

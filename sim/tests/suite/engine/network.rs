@@ -110,11 +110,11 @@ fn connecting_to_a_dead_node_is_refused_or_times_out() {
     world.power_off(NodeId(2), Survives::Nothing);
     let asked = world.now().0;
     order(&mut world, 1, "connect 2 data");
-    pass(&mut world, 9_000_000);
+    pass(&mut world, 133_000_000);
     assert_eq!(log(&world, 1).len(), 2, "a machine without power does not respond");
     pass(&mut world, 2_000_000);
     let failed = probe(&world, 1).log.last().unwrap();
-    assert_eq!((failed.0.0, failed.1.as_str()), (asked + 10 + 10_000_000, "failed 2 data"));
+    assert_eq!((failed.0.0, failed.1.as_str()), (asked + 10 + 134_144_000, "failed 2 data"));
     order(&mut world, 1, "connect 2 data");
     world.restart(NodeId(2));
     pass(&mut world, 5_000_000);
@@ -326,7 +326,7 @@ fn a_connection_attempt_into_a_cut_fails_late_or_succeeds_when_it_heals() {
     order(&mut world, 1, "connect 2 data");
     order(&mut world, 1, "connect 2 1");
     let mut healed = world.clone();
-    pass(&mut world, 20_000_000);
+    pass(&mut world, 135_000_000);
     assert_eq!(log(&world, 1), ["failed 2 data", "failed 2 1"]);
     world.heal(NodeId(2), NodeId(1));
     pass(&mut world, 20_000_000);
