@@ -37,7 +37,7 @@ pub(super) fn add(plan: &mut Draft<'_>, random: &Random) {
         plan.unchecked.extend(["consumers-arrive", "group-converges", "consumer-progress", "members-join"]);
     }
     let can_wait = default_of(ConfigKind::Producer, plan.era, "delivery.timeout.ms").is_some();
-    // A client that has lost a broker is behind only if somebody still writes there.
+    // A client that has lost a broker is behind only if another producer still writes there.
     let is_wanted = random.one_in(4) || plan.has_step(concerns_addresses);
     if !is_wanted || !keeps_topics || !can_wait {
         return;

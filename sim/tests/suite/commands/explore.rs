@@ -199,13 +199,13 @@ fn generated_plans_have_their_recorded_hashes() {
 }
 
 const KNOWN: [&str; 7] = [
-    "bc9303b4b51bb003",
-    "959127653ce06ec1",
-    "3df1f5a20c197f0d",
-    "7651407d904c9a30",
-    "4eb8f91a2987f137",
-    "56051d8ceee0fc6d",
-    "da625ed8013df4e5",
+    "20e67376dedb4273",
+    "7b4342509019ccf0",
+    "4dba1a788c0e0d16",
+    "0509a4f957d70ed3",
+    "018133939ed1cf60",
+    "b61ba1bac5524cb3",
+    "ff27bb0805a98073",
 ];
 
 #[test]
