@@ -125,7 +125,7 @@ impl Description {
         let bootstrap = description.add_clients(options, incident, &budget, importer)?;
         let addresses = Addresses::of(&brokers, input.kubernetes.as_ref(), &mut importer.notes);
         let lists = Vec::from_iter(bootstrap.iter().map(|(_, setting)| setting));
-        addresses.describe(&mut description.cluster, &lists, &mut importer.notes);
+        addresses.describe(&mut description.cluster, &lists, uses_kraft, &mut importer.notes);
         for (kind, setting) in &bootstrap {
             let client = match kind {
                 ConfigKind::Producer => &mut description.cluster["clients"]["producer-1"],

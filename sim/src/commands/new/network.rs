@@ -213,7 +213,13 @@ impl<'a> Addresses<'a> {
     }
 
     /// Adds `advertise` and `network` to a scenario's cluster. `bootstrap` has the lists of the clients' files.
-    pub fn describe(&self, cluster: &mut Value, bootstrap: &[&Property], notes: &mut Notes) {
+    pub fn describe(
+        &self,
+        cluster: &mut Value,
+        bootstrap: &[&Property],
+        uses_kraft: bool,
+        notes: &mut Notes,
+    ) {
         let mut lists =
             Vec::from_iter(bootstrap.iter().map(|own| entries_of(own)).filter(|own| !own.is_empty()));
         if lists.is_empty() {
@@ -221,10 +227,11 @@ impl<'a> Addresses<'a> {
         }
         let for_clients =
             Vec::from_iter(lists.iter().flat_map(|entries| self.hosts_for_client(entries, notes)));
+        let of_quorum = if uses_kraft { self.hosts_of_controllers() } else { Vec::new() };
         for (key, to, hosts) in [
             ("clients", "the clients", for_clients),
             ("brokers", "each other", self.hosts_for_brokers()),
-            ("controllers", "the quorum", self.hosts_of_controllers()),
+            ("controllers", "the quorum", of_quorum),
         ] {
             let advertised = common(&hosts, to, notes);
             if advertised != Advertised::Name {

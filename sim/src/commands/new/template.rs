@@ -195,6 +195,15 @@ fn steps_of(incident: Template, description: &Description) -> Result<(&'static s
             "A rolling restart while records are produced",
             json!([{ "rolling_restart": { "of": "brokers" } }]),
         ),
+        Template::KubernetesRoll
+            if description.control_plane == Some(ControlPlane::Combined)
+                && description.cluster["advertise"]["controllers"] == "address" =>
+        {
+            return Err(Problem::new(
+                "the voters have fixed IP addresses, so a roll at new ones ends the quorum",
+            )
+            .help("write their names in controller.quorum.voters, or choose --incident rolling-restart"));
+        }
         Template::RollingRestart | Template::KubernetesRoll => (
             "A rolling restart of pods, which return with new addresses and become ready late",
             json!([

@@ -56,6 +56,15 @@ fn what_a_scenario_cannot_have_is_refused() {
         .says(2, &["p:1", "has an IP address"]);
 }
 
+#[test]
+fn voters_with_ip_addresses_cannot_move_and_mean_nothing_with_zookeeper() {
+    let files =
+        [("s1", "node.id=1\nprocess.roles=broker,controller\ncontroller.quorum.voters=1@10.0.0.1:9093")];
+    assert_eq!(cluster(&new(&files, "").0)["advertise"], json!({ "controllers": "address" }));
+    assert_eq!(cluster(&new(&files, "--era 3.9 --control-plane zookeeper").0)["advertise"], Value::Null);
+    new(&files, "--incident kubernetes-roll").1.says(2, &["fixed IP addresses"]);
+}
+
 const STRIMZI: &str = "
 apiVersion: kafka.strimzi.io/v1beta2
 kind: Kafka
