@@ -3,7 +3,6 @@
 //! A setting that Trial models is copied, and a harmless one is listed by name, without its value. So is one that Kafka
 //! itself ignores. Any other is an error, because the scenario would describe another cluster than the user's.
 
-use super::listeners;
 use super::notes::Notes;
 use crate::formats::properties::{Place, Property};
 use kafka::config::{self, ConfigError, ConfigKind, ConfigProblem, Definition, LogDirsConfig, SettingClass};
@@ -24,6 +23,15 @@ const LAYOUT: [&str; 6] = [
     "controller.quorum.voters",
     "controller.quorum.bootstrap.servers",
     "zookeeper.connect",
+];
+
+/// The settings that decide the scenario's `advertise`, and are not copied either.
+const LISTENERS: [&str; 5] = [
+    "listeners",
+    "advertised.listeners",
+    "advertised.host.name",
+    "controller.listener.names",
+    "inter.broker.listener.name",
 ];
 
 /// The client settings that are only names, so that any value gives the same outcome.
@@ -165,7 +173,7 @@ impl Importer {
                 return Err(place.problem(what).help("give --control-plane zookeeper, kraft or combined"));
             }
             format!("ignored by Kafka with {own}")
-        } else if is_of_broker && LAYOUT.iter().chain(&listeners::SETTINGS).any(|own| *own == name.as_str()) {
+        } else if is_of_broker && [&LAYOUT[..], &LISTENERS].concat().contains(&name.as_str()) {
             return Ok(false);
         } else if let Some(era) = self.eras.iter().find(|era| config::is_missing_from(kind, era, name)) {
             self.check_missing(property, kind, era)?;

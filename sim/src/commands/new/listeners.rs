@@ -9,15 +9,6 @@ use std::net::IpAddr;
 const DEFAULT_LISTENER: &str = "PLAINTEXT";
 pub(super) const DEFAULT_PORT: u16 = 9092;
 
-/// The broker settings that are read here.
-pub(super) const SETTINGS: [&str; 5] = [
-    "listeners",
-    "advertised.listeners",
-    "advertised.host.name",
-    "controller.listener.names",
-    "inter.broker.listener.name",
-];
-
 /// An entry of `listeners`, `advertised.listeners` or `bootstrap.servers`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Endpoint {
