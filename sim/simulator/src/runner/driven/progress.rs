@@ -3,6 +3,8 @@
 use super::view::{DrivenView, without_path};
 use crate::base::groups::GroupView;
 use crate::base::layout::few;
+use crate::engine::net::connection::{Connection, OpenerEnd};
+use crate::engine::net::reach::Obstacle;
 use crate::language::check::members;
 use crate::language::syntax::problem::Problem;
 use crate::language::syntax::source::Path;
@@ -94,8 +96,8 @@ impl DrivenView<'_> {
             && self.world.nodes.control_plane().partitions().into_iter().all(is_loaded)
     }
 
-    /// Returns whether each running broker has started and is in sync, and each group has only running members and is
-    /// not rebalancing.
+    /// Returns whether each running broker has started and is in sync, each group has only running members and is not
+    /// rebalancing, and no node is connecting to an address that its peer has left.
     pub fn has_recovered(self) -> bool {
         let nodes = &self.world.nodes;
         let cluster = self.cluster();
@@ -118,6 +120,18 @@ impl DrivenView<'_> {
             cluster.runs(node) && matches!(phase, Some(Phase::Rejoining | Phase::Syncing))
         };
         if (0..nodes.slots.len()).any(|index| is_joining(NodeId(index as u16))) {
+            return false;
+        }
+        // Before Kafka 2.7, only the operating system ends such an attempt, after more than two minutes.
+        let network = &self.world.kernel.network;
+        let is_in_vain = |connection: &Connection| {
+            connection.opener_end == OpenerEnd::Opening
+                && matches!(
+                    network.obstacle_on(connection, self.world.now()),
+                    Some(Obstacle::Vacant | Obstacle::StaleCache { .. })
+                )
+        };
+        if network.connections.all().any(is_in_vain) {
             return false;
         }
         let mut running = nodes.brokers().filter(|(node, _)| cluster.runs(*node));

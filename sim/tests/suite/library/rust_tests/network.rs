@@ -1,6 +1,6 @@
 //! Tests the typed faults of the network.
 
-use super::{assert_fails, orders};
+use super::{assert_fails, failure, orders};
 use std::time::Duration;
 use trial::Cluster;
 use trial::library::{CutKind, Host, Listener};
@@ -113,13 +113,21 @@ fn a_new_connection_waits_for_the_end_of_an_outage_of_dns() {
 
 #[test]
 fn the_random_faults_include_those_of_the_network_and_end_in_time() {
-    let mut stories = String::new();
-    orders().set("min.insync.replicas", "2").seeds(0..3).check(|cluster| {
-        cluster.random_faults(150 * SECOND);
-        time_to_write(cluster, "m1", |_| {});
-        stories += &cluster.story();
-    });
-    for part in ["at a new address", "ready for clients after", "DNS fails", "loss "] {
-        assert!(stories.contains(part), "no random fault has `{part}`");
+    let mut missing = vec![r#""address": "new""#, r#""ready_after""#, r#""dns_outage""#, r#""loss""#];
+    for seed in 0..20 {
+        // Only a failed test saves its steps.
+        let check = orders().set("min.insync.replicas", "2").seeds(seed..seed + 1).shrink(0);
+        let (finding, _folder) = failure(check, |cluster| {
+            cluster.random_faults(100 * SECOND);
+            time_to_write(cluster, "m1", |_| {});
+            panic!("the cluster has recovered");
+        });
+        assert!(finding.to_string().contains("the cluster has recovered"), "{finding}");
+        let steps = std::fs::read_to_string(&finding.files[0]).expect("the file exists");
+        missing.retain(|key| !steps.contains(key));
+        if missing.is_empty() {
+            return;
+        }
     }
+    panic!("no random fault has {missing:?}");
 }
