@@ -4,8 +4,8 @@
 //! there: the node that it wants, another one, or nobody.
 
 use crate::ids::NodeId;
+use core::net::Ipv4Addr;
 use std::fmt;
-use std::net::Ipv4Addr;
 
 /// An IP address.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -24,8 +24,8 @@ impl ExponentialBackoff {
     }
 
     /// Returns the timeout of an attempt to connect, from `socket.connection.setup.timeout.ms` and its maximum. `None`
-    /// if only the operating system ends an attempt (see `rules::setup_timeout`). If the rule is overridden in a release
-    /// that lacks the settings, their later defaults apply.
+    /// if only the operating system ends an attempt (see `rules::setup_timeout`). If the rule is overridden in a
+    /// release that lacks the settings, their later defaults apply.
     pub(super) fn of_connection_setup(
         first: Option<Micros>,
         longest: Option<Micros>,

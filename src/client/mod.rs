@@ -17,7 +17,8 @@
 //! 9. `addresses`: which address of a host a client tries, and when it looks the host up again.
 //!
 //! Left out: the ApiVersions request: a client learns a broker's release when it connects, or when a paused
-//! broker resumes.
+//! broker resumes. Separate bootstrap connections for consumers and transactional producers, to a broker that
+//! advertises the host of its entry.
 
 mod addresses;
 pub mod awaited;

@@ -1,8 +1,8 @@
 //! The connections of the admin client, and its list of the brokers and the controller (`AdminMetadataManager`).
 //!
 //! No request is sent before the list is known. The list is requested again when a connection ends, when it lacks a
-//! broker that a request needs, and after `metadata.max.age.ms`. If no listed broker can be tried, or none has responded
-//! for five minutes, the client returns to `bootstrap.servers`.
+//! broker that a request needs, and after `metadata.max.age.ms`. If no listed broker can be tried, or none has
+//! responded for five minutes, the client returns to `bootstrap.servers`.
 
 use super::{REQUEST_TIMEOUT, RETRY_BACKOFF};
 use crate::client::network_client::Link;

@@ -1,7 +1,7 @@
 //! Where a connection goes, and what the client does if another broker answers there.
 //!
-//! A client learns the hosts of brokers from Metadata and FindCoordinator. A server tells its clients the hosts from its
-//! metadata cache or its settings. A new host applies to the next attempt: an open connection stays.
+//! A client learns the hosts of brokers from Metadata and FindCoordinator. A server tells its clients the hosts from
+//! its metadata cache or its settings. A new host applies to the next attempt: an open connection stays.
 
 use super::{Loss, NetworkClient};
 use crate::client::addresses::Addresses;

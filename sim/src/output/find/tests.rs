@@ -36,13 +36,14 @@ fn questions_in_plain_words_find_their_story() {
         ("where do I start", "tour/01-replicas"),
         ("my records disappeared", "log/records-stamped-yesterday"),
         ("compaction", "log/compaction"),
+        ("kubernetes", "network/pods-with-new-addresses"),
         ("too many open files", "log/segment-for-each-append"),
     ] {
         let found: Vec<&str> = find(&STORIES, question).iter().map(|story| story.name).collect();
         assert!(found.iter().take(2).any(|name| *name == wanted), "{question}: {found:?}");
         assert!(found.len() <= MAX_RESULTS);
     }
-    for question in ["kubernetes", "", "???", "what is it", "the weather in Prague"] {
+    for question in ["tomato", "", "???", "what is it", "the weather in Prague"] {
         let found: Vec<&str> = find(&STORIES, question).iter().map(|story| story.name).collect();
         assert!(found.is_empty(), "{question}: {found:?}");
     }

@@ -210,7 +210,7 @@ fn the_course_answers_questions() {
         assert_eq!(story["chapter"], "groups", "{line}");
         assert!(story["file"].as_str().is_some_and(|file| file.starts_with("scenarios/groups/")), "{line}");
     }
-    course(&["kubernetes"], 2);
+    course(&["tomato"], 2);
     let failover = Vec::from_iter(course(&["failover"], 0).lines().take(3).map(str::to_owned)).join("\n");
     assert!(
         failover.contains("tour/04-failover") && failover.contains("failover-zookeeper-and-kraft"),

@@ -292,16 +292,9 @@ fn requests() -> Vec<Request> {
     all.extend(alters.into_iter().map(Into::into));
     let (one, epoch) = (BrokerId(1), LeaderEpoch(1));
     let log_end = OffsetAndEpoch { epoch, offset: Offset(1) };
+    let (voter_id, voter, candidate_directory, pre_vote) = (None, None, None, None);
     let votes = variations!(
-        VoteRequest {
-            candidate: one,
-            epoch,
-            log_end,
-            voter_id: None,
-            voter: None,
-            candidate_directory: None,
-            pre_vote: None
-        },
+        VoteRequest { candidate: one, epoch, log_end, voter_id, voter, candidate_directory, pre_vote },
         candidate = BrokerId(2),
         epoch = LeaderEpoch(2),
         log_end.epoch = LeaderEpoch(2),

@@ -336,7 +336,7 @@ fn every_bad_call_gets_one_error() {
         ("a new file about an unknown incident", &["new", "y", "--incident", "broker-kiled"]),
         ("a new file without brokers", &["new", "y", "--brokers", "0"]),
         ("a misspelt story name", &["run", "truncation/high-watermrk"]),
-        ("a question about something else", &["course", "kubernetes"]),
+        ("a question about something else", &["course", "tomato"]),
         ("help on an unknown command", &["help", "rum"]),
         ("help on an unknown verb", &["help", "steps", "explode"]),
         ("a search in an era that is not a Kafka release", &["explore", "--era", "2.8.7"]),

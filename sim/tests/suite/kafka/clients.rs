@@ -41,7 +41,6 @@ const LEFT_OUT: &[(&str, &str, Effect)] = &[
         Effect::Unreachable("simulated applications have no deserializers"),
     ),
     ("consumer/caller/listener.rs", "onPartitionsLost", Effect::None("a lost partition cannot be committed")),
-    ("client/mod.rs", "DNS", Effect::Unreachable("the address of a node never changes")),
     ("client/mod.rs", "bootstrap connections", Effect::Documented("keep using a bootstrap connection")),
     ("client/network_client/mod.rs", "idle one", Effect::Timing("the time to open one connection")),
     (

@@ -154,6 +154,8 @@ fn every_config_field_has_kafkas_default() {
             "replication.quota.window.num" => broker.quotas.replication_samples.written(),
             "replication.quota.window.size.seconds" => (broker.quotas.replication_sample.millis() / 1000).to_string(),
             "replica.fetch.backoff.ms" => broker.replica_fetch_backoff.written(),
+            "socket.connection.setup.timeout.ms" => broker.connection_setup_timeout.written(),
+            "socket.connection.setup.timeout.max.ms" => broker.connection_setup_timeout_max.written(),
             "replica.socket.timeout.ms" => broker.replica_socket_timeout.written(),
             "num.replica.fetchers" => broker.num_replica_fetchers.written(),
             "replica.high.watermark.checkpoint.interval.ms" => broker.high_watermark_checkpoint_interval.written(),
@@ -375,7 +377,11 @@ fn every_config_field_has_kafkas_default() {
             "socket.connection.setup.timeout.max.ms" => producer.connection_setup_timeout_max.written(),
         };
         assert_eq!(producer.partitioner, None, "{version}");
-        complete(ConfigKind::Producer, &checked, &["enable.idempotence", "partitioner.class"]);
+        complete(
+            ConfigKind::Producer,
+            &checked,
+            &[&BOOTSTRAP[..], &["enable.idempotence", "partitioner.class"]].concat(),
+        );
 
         let consumer = ConsumerConfig::new(&era, &[]).expect("defaults");
         let checked = fields! { ConfigKind::Consumer, version;
@@ -421,9 +427,21 @@ fn every_config_field_has_kafkas_default() {
             .split(',')
             .map(|class| class.rsplit('.').next().unwrap_or(class));
         assert_eq!(names, classes.collect::<Vec<_>>(), "{version}");
-        complete(ConfigKind::Consumer, &checked, &["partition.assignment.strategy"]);
+        complete(
+            ConfigKind::Consumer,
+            &checked,
+            &[&BOOTSTRAP[..], &["partition.assignment.strategy"]].concat(),
+        );
     }
 }
+
+/// The settings whose fields are private. The stories of the chapter `network` show the effects of their defaults.
+const BOOTSTRAP: [&str; 4] = [
+    "bootstrap.servers",
+    "bootstrap.resolve.timeout.ms",
+    "client.dns.lookup",
+    "metadata.cluster.check.enable",
+];
 
 fn no_replicas(throttled: &ThrottledReplicas) -> String {
     assert_eq!(*throttled, ThrottledReplicas::None, "no replica is throttled by default");
@@ -463,8 +481,9 @@ fn every_setting_of_the_newest_release_is_in_exactly_one_class() {
             counts[index] += 1;
             let class =
                 |value: &str| class_of(kind, &era(version), name, value).expect("4.4 has the setting");
-            // A default that is Java's null cannot be written.
-            let default = (default != "null").then(|| class(&default.replace(['[', ']', '\''], "")));
+            // A default that is Java's null cannot be written, and a required setting has none.
+            let default = (default != "null" && default != "(required)")
+                .then(|| class(&default.replace(['[', ']', '\''], "")));
             assert!(!matches!(default, Some(SettingClass::Refused(_))), "{kind:?} {name}");
             match index {
                 0 => assert!(default.is_none_or(|class| class == SettingClass::Modelled), "{kind:?} {name}"),

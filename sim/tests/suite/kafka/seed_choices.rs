@@ -50,7 +50,7 @@ fn a_client_before_2_7_waits_two_minutes_if_it_tries_a_bootstrap_broker_without_
     };
     let at_once = is_acked_within("2.6", "1s");
     assert!(at_once.contains(&true) && at_once.contains(&false), "{at_once:?}");
-    assert_eq!(is_acked_within("2.6", "126s"), at_once);
-    assert_eq!(is_acked_within("2.6", "128s"), [true; 8]);
+    assert_eq!(is_acked_within("2.6", "133s"), at_once);
+    assert_eq!(is_acked_within("2.6", "136s"), [true; 8]);
     assert_eq!(is_acked_within("2.7", "15s"), [true; 8]);
 }

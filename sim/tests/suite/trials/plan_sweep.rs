@@ -28,9 +28,17 @@ use trial::internal::museum::ResultsFile;
 use trial::internal::parse::parse;
 
 /// The kinds of step that randomly generated scenarios never use, each with the reason.
-const NOT_DRAWN: [(&str, &str); 46] = [
+const NOT_DRAWN: [(&str, &str); 54] = [
     ("verb call", "it repeats what the code of a Rust test has done"),
     ("consumer allow.auto.create.topics", "the brokers create no topic in a plan that can lack one"),
+    ("producer bootstrap.servers", EVERY_BROKER),
+    ("consumer bootstrap.servers", EVERY_BROKER),
+    ("producer client.dns.lookup", EVERY_BROKER),
+    ("consumer client.dns.lookup", EVERY_BROKER),
+    ("producer bootstrap.resolve.timeout.ms", "it matters only to a client that starts without DNS"),
+    ("consumer bootstrap.resolve.timeout.ms", "it matters only to a client that starts without DNS"),
+    ("producer metadata.cluster.check.enable", "without it, a client behaves as in the plans of 4.3"),
+    ("consumer metadata.cluster.check.enable", "without it, a client behaves as in the plans of 4.3"),
     ("verb grant_acl", NO_USERS),
     ("verb revoke_acl", NO_USERS),
     ("verb invalidate_password", NO_USERS),
@@ -83,6 +91,8 @@ const NOT_DRAWN: [(&str, &str); 46] = [
 const NEEDS_A_PROGRAM: &str = "it needs the user's program, so only `trial test` draws it";
 
 const WAITS: &str = "it waits until the cluster is ready, which the other faults of a plan can prevent";
+const EVERY_BROKER: &str =
+    "a plan's final checks assume that a client can bootstrap from the name of every broker";
 const NO_USERS: &str = "the clients of a plan have no user";
 
 /// Returns the names of all kinds of scenario step, all client options and all modelled client settings.
