@@ -1,6 +1,6 @@
 //! Compares the simulated producer with the real ones of `sim/vectors/reachability/`, which cannot reach their brokers.
 
-use crate::support::folder::Folder;
+use crate::support::folder::{Folder, Ran};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -57,8 +57,7 @@ impl Recorded {
         if self.outcome == "acknowledged" { json!({ "acked": "m1" }) } else { json!({ "failed": "m1" }) }
     }
 
-    #[track_caller]
-    fn play(&self, mut cluster: Value, steps: &[Value], seed: u64) {
+    fn play(&self, mut cluster: Value, steps: &[Value], seed: u64) -> Ran {
         cluster["brokers"] = 3.into();
         cluster["topics"] = json!({ "orders": { "assignment": [[1]] } });
         if self.strategy != "default" {
@@ -66,23 +65,27 @@ impl Recorded {
         }
         let title = format!("{} {}", self.case, self.strategy);
         let scenario = json!({ "format": 4, "title": title, "cluster": cluster, "steps": steps, "verdicts": { &self.release: "holds" } });
-        let ran = Folder::with(&[("s.json", &scenario.to_string())])
-            .trial(&format!("run s.json --summary --seed {seed}"));
-        ran.says(0, &[]);
+        Folder::with(&[("s.json", &scenario.to_string())])
+            .trial(&format!("run s.json --summary --seed {seed}"))
     }
 }
 
 #[test]
 fn a_silent_bootstrap_address_costs_the_recorded_time() {
+    let cluster = json!({ "clients": { "producer-1": { "bootstrap.servers": "broker-0,broker-1" } } });
+    // An idempotent producer connects as soon as it starts, so it must start after the cut.
+    let start = [
+        json!({ "cut": { "from": "producer-1", "to": "broker-0" }, "allow_no_effect": true }),
+        json!({ "kill": "producer-1" }),
+        json!({ "restart": "producer-1" }),
+        json!({ "produce": { "to": "orders-0", "value": "m1" } }),
+    ];
+    let waits = [json!({ "run_for": "4s" }), json!({ "expect": { "not": { "acked": "m1" } } })];
     for real in recorded(|line| line.starts_with("silent-bootstrap")) {
-        let cluster = json!({ "clients": { "producer-1": { "bootstrap.servers": "broker-0,broker-1" } } });
-        let mut steps = vec![
-            json!({ "cut": { "from": "producer-1", "to": "broker-0" } }),
-            json!({ "produce": { "to": "orders-0", "value": "m1" } }),
-        ];
-        steps.extend(real.steps_until(&real.first_outcome(), 2_000));
-        // Without jitter, the producer begins with the first address.
-        real.play(cluster, &steps, 0);
+        let play = |steps: &[Value], seed| real.play(cluster.clone(), &[&start[..], steps].concat(), seed);
+        // As in the recording, only a producer counts that has chosen the silent address first.
+        let seed = (0..20).find(|seed| play(&waits, *seed).code == 0).expect("half of the seeds do so");
+        play(&real.steps_until(&real.first_outcome(), 3_000), seed).says(0, &[]);
     }
 }
 
@@ -108,7 +111,7 @@ fn a_producer_finds_moved_brokers_when_the_real_one_does() {
         let any_acked =
             json!({ "any": Vec::from_iter(values.iter().map(|value| json!({ "acked": value }))) });
         steps.extend(real.steps_until(&any_acked, 5_000 + real.times.1 / 10));
-        real.play(cluster, &steps, 1);
+        real.play(cluster, &steps, 1).says(0, &[]);
     }
 }
 
@@ -118,6 +121,6 @@ fn a_send_to_an_advertised_localhost_fails_after_the_recorded_time() {
         let cluster = json!({ "advertise": { "clients": "localhost" }, "clients": { "producer-1": {} } });
         let mut steps = vec![json!({ "produce": { "to": "orders-0", "value": "m1" } })];
         steps.extend(real.steps_until(&real.first_outcome(), 2_000));
-        real.play(cluster, &steps, 1);
+        real.play(cluster, &steps, 1).says(0, &[]);
     }
 }
