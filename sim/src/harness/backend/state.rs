@@ -49,7 +49,8 @@ pub(crate) trait ClusterState {
     /// Returns whether a client waits for a broker that has lost its request.
     fn has_half_open_request(&self) -> bool;
 
-    /// Returns whether an open connection of a real client waits for a retransmission, as it may long after a heal.
+    /// Returns whether a client or a server waits for a message that a fault has blocked. After a heal, that lasts
+    /// until the next retransmission, or until a timeout if the sender has given up.
     fn awaits_retransmission(&self) -> bool;
 
     /// Returns whether a coordinator waits for a group member or a transaction of a process that has ended.

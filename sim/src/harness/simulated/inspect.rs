@@ -5,7 +5,7 @@ use kafka::collections::Collect;
 use kafka::group::metadata::GroupState;
 use kafka::ids::{BrokerId, NodeId, Offset, TopicPartition};
 use simulator::base::nodes::{Process, Status};
-use simulator::engine::net::connection::OpenerEnd;
+use simulator::engine::net::connection::{Flow, OpenerEnd};
 use simulator::engine::packet::Direction;
 use simulator::programs::Programs;
 use simulator::runner::live::LiveRun;
@@ -125,13 +125,66 @@ impl ClusterState for LiveRun<'_> {
         let world = self.world();
         world.kernel.network.connections.all().any(|connection| {
             let has_timer = |direction| connection.retransmission(direction).is_some();
-            (has_timer(Direction::Forward) || has_timer(Direction::Backward))
-                && connection.opener_end == OpenerEnd::Open
-                && world.nodes.is_external(connection.opener)
+            // The opener is not told if its peer has given up a response, and waits for its own timeout.
+            let has_lost_response = connection.lanes[Direction::Backward as usize].flow == Flow::Aborted
+                && !connection.outstanding.is_empty();
+            // The cluster can do without a server that is gone, but a client may still wait for it.
+            let is_there = |node: NodeId| world.kernel.machines[usize::from(node.0)].powered;
+            (has_timer(Direction::Forward) || has_timer(Direction::Backward) || has_lost_response)
+                && connection.opener_end != OpenerEnd::Closed
+                && (world.nodes.is_external(connection.opener) || connection.reaches().is_some_and(is_there))
         })
     }
 
     fn awaits_ended_process(&self) -> bool {
         self.world().awaits_ended_process()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::session::Session;
+    use crate::harness::backend::{ClusterState, Stepped};
+    use crate::harness::plan::Setup;
+    use crate::input::parse::parse;
+    use kafka::era::Era;
+    use kafka::time::{Micros, Time};
+    use simulator::language::syntax::source::Source;
+
+    /// Returns whether a cluster is available 1 s and 36 s after the end of a cut of 4 s between its two brokers.
+    fn availability_after(cut: &str) -> [bool; 2] {
+        let link = r#""from": "broker-0", "to": "broker-1""#;
+        let text = format!(
+            r#"{{"format": 4, "cluster": {{"brokers": 2, "topics": {{"t": {{"assignment": [[0, 1]]}}}}}},
+                "steps": [{{"cut": {{{link}, {cut}}}}}, {{"run_for": "4s"}}, {{"heal": {{{link}}}}}],
+                "verdicts": {{"4.4": "holds"}}}}"#
+        );
+        let setup = Setup {
+            scenario: parse(Source::of("test", &text)).unwrap(),
+            era: Era::parse("4.4").unwrap(),
+            set: Vec::new(),
+            seed: 0,
+            start_millis: 0,
+            addresses: Default::default(),
+            record_id: None,
+            resets: 0,
+            fail_on: Default::default(),
+            users: Default::default(),
+            has_tls: false,
+        };
+        let ready = setup.validate().unwrap();
+        let mut session = Session::start(&setup, &ready, &|_| (), &|_, _| ()).unwrap();
+        let began = session.now();
+        [5_000, 40_000].map(|millis| {
+            session.advance(began + Micros::from_millis(millis), Time::NEVER);
+            (&session.run as &dyn ClusterState).is_available()
+        })
+    }
+
+    #[test]
+    fn a_cluster_is_unavailable_until_its_followers_have_got_over_a_cut() {
+        assert_eq!(availability_after(r#""proxy": true"#), [true, true]);
+        assert_eq!(availability_after(r#""answer": "silent""#), [false, true]);
+        assert_eq!(availability_after(r#""answer": "reset""#), [false, true]);
     }
 }

@@ -147,7 +147,7 @@ pub(super) struct End {
     /// No further packet of this end arrives earlier.
     last_arrival: Time,
     /// The requests of a client that have no response yet, the oldest first.
-    unanswered: VecDeque<Request>,
+    pub unanswered: VecDeque<Request>,
 }
 
 impl End {

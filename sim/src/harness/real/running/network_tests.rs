@@ -111,7 +111,9 @@ fn after_a_cut_of_14_seconds_a_request_arrives_after_27() {
         set_cut(&mut network, None, after(14_000));
         request_at(&mut network, ApiKey::Produce, 2, after(15_000));
         assert_eq!(arrived(&mut network, after(26_000)), []);
+        assert!(network.awaits_retransmission());
         assert_eq!(arrived(&mut network, after(27_500)), [(SERVER, Some(1)), (SERVER, Some(2))]);
+        assert!(!network.awaits_retransmission());
     }
 }
 

@@ -12,11 +12,21 @@ use simulator::engine::net::retransmission::{Retransmission, Segment};
 
 impl Network {
     /// Returns the retransmission timer of an end, if it runs.
-    pub fn timer(&self, id: ConnectionId) -> Option<Retransmission> {
+    pub(super) fn timer(&self, id: ConnectionId) -> Option<Retransmission> {
         match self.ends[&id].flow {
             Flow::Unacknowledged(timer) | Flow::BackingOff(timer) => Some(timer),
             Flow::Open | Flow::Aborted => None,
         }
+    }
+
+    /// Returns whether an open end waits for a retransmission, or for a response that its running peer has given up.
+    pub fn awaits_retransmission(&self) -> bool {
+        self.ends.iter().any(|(id, end)| {
+            let has_lost_response = self.is_forgotten(end.peer) && !end.unanswered.is_empty();
+            end.state == EndState::Open
+                && self.has_power(self.ends[&end.peer].node)
+                && (self.timer(*id).is_some() || self.timer(end.peer).is_some() || has_lost_response)
+        })
     }
 
     /// Sends the packets that wait at an end, in order, until one is blocked.

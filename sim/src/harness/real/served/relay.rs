@@ -286,13 +286,6 @@ impl Relay {
             .any(|(id, one)| one.is_waiting() && player.cluster.network.is_forgotten(broker_end(*id)))
     }
 
-    pub fn awaits_retransmission(&self, player: &Player<'_>) -> bool {
-        let has_timer = |end| player.cluster.network.timer(end).is_some();
-        self.connections
-            .iter()
-            .any(|(id, one)| one.is_open && (has_timer(client_end(*id)) || has_timer(broker_end(*id))))
-    }
-
     /// # Errors
     /// If a message that is to get an error cannot be read or written.
     pub fn on_event(&mut self, event: OutsideEvent, player: &mut Player<'_>) -> Result<(), Refusal> {

@@ -153,7 +153,7 @@ impl<'p, 'a> RealSession<'p, 'a> {
         self.state.player.follow_client_faults();
         self.state.read_metadata();
         self.state.has_half_open_request = self.relay.has_half_open_request(self.state.player);
-        self.state.awaits_retransmission = self.relay.awaits_retransmission(self.state.player);
+        self.state.awaits_retransmission = self.state.player.cluster.network.awaits_retransmission();
         self.read_offsets();
         self.read_logs(self.state.user_partitions());
         let cluster = &self.state.player.cluster;
