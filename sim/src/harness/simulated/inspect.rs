@@ -155,7 +155,7 @@ mod tests {
     fn availability_after(cut: &str) -> [bool; 2] {
         let link = r#""from": "broker-0", "to": "broker-1""#;
         let text = format!(
-            r#"{{"format": 4, "cluster": {{"brokers": 2, "topics": {{"t": {{"assignment": [[0, 1]]}}}}}},
+            r#"{{"format": 4, "title": "t", "cluster": {{"brokers": 2, "topics": {{"t": {{"assignment": [[0, 1]]}}}}}},
                 "steps": [{{"cut": {{{link}, {cut}}}}}, {{"run_for": "4s"}}, {{"heal": {{{link}}}}}],
                 "verdicts": {{"4.4": "holds"}}}}"#
         );

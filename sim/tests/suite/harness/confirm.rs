@@ -166,7 +166,7 @@ fn a_result_for_a_cut_at_a_proxy_is_none_for_a_cut_that_tcp_meets() {
     let file = folder.path().join("cut.json");
     let fingerprint = |format: u32, more: &str| {
         let text = format!(
-            r#"{{"format": {format}, "cluster": {{"brokers": 2}}, "verdicts": {{"4.4": "holds"}},
+            r#"{{"format": {format}, "title": "t", "cluster": {{"brokers": 2}}, "verdicts": {{"4.4": "holds"}},
                 "steps": [{{"cut": {{"from": "broker-0", "to": "controllers"{more}}}}}, {{"run_for": "5s"}}]}}"#
         );
         std::fs::write(&file, text).unwrap();
