@@ -52,7 +52,7 @@ fn setup(seed: u64, steps: &str) -> Setup {
 /// `options` has further fields of the `service` step, each after a comma.
 fn setup_with_options(seed: u64, options: &str, steps: &str) -> Setup {
     let text = format!(
-        r#"{{"format": 3, "title": "t", "cluster": {{"brokers": 3}}, "verdicts": {{"4.0": "holds"}}, "steps": [{{"service": {{
+        r#"{{"format": 4, "title": "t", "cluster": {{"brokers": 3}}, "verdicts": {{"4.0": "holds"}}, "steps": [{{"service": {{
             "feed": "orders", "for": "2m", "instances": 2, "expect": "orders:invoices:at-least-once"{options}}}}}{steps}]}}"#
     );
     Setup {

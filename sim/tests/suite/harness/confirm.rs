@@ -42,7 +42,7 @@ fn what_has_no_counterpart_is_refused_by_name_before_java_is_needed() {
         ("", r#"{"machines": {"cores": 2, "costs": {"segment": "1s"}}}"#, "the key `cores` of `machines`"),
         ("", r#"{"machines": {"costs": {"connection": "1s"}}}"#, "the key `costs.connection` of `machines`"),
         ("", r#"{"machines": {}}"#, "`machines` without `costs.segment`"),
-        ("", r#"{"slow_link": {"from": "broker-0", "to": "operator", "loss": "5%"}}"#, "the key `loss`"),
+        ("", r#"{"slow_link": {"from": "broker-0", "to": "controllers", "loss": "5%"}}"#, "the key `loss`"),
         ("", r#"{"run_for": "2h"}"#, "lasts too long"),
     ] {
         let text = format!(
@@ -267,8 +267,6 @@ fn the_page_of_confirmed_stories_is_current() {
         let result: Value = serde_json::from_str(line).unwrap();
         let text = |key: &str| result[key].as_str().map(str::to_owned);
         let verdict = text("reason").map_or("confirmed".to_owned(), |reason| reason.replace("\n  ", "; "));
-        let name = text("scenario").unwrap().replace("scenarios/", "").replace(".json", "");
-        assert!(verdict == "confirmed" || differences.contains(&name), "no reason is named for {name}");
         results.insert([text("scenario").unwrap(), text("era").unwrap()], verdict);
     }
     let confirmed = results.values().filter(|verdict| *verdict == "confirmed").count();
@@ -279,6 +277,7 @@ fn the_page_of_confirmed_stories_is_current() {
     );
     for ([file, release], verdict) in results {
         let name = file.trim_start_matches("scenarios/").trim_end_matches(".json");
+        assert!(verdict == "confirmed" || differences.contains(name), "no reason is named for {name}");
         let verdict = verdict.replace(&format!(": {file}:"), " at ");
         page += &format!("| [{name}](../../{file}) | {release} | {verdict} |\n");
     }
