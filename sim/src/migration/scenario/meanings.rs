@@ -4,15 +4,16 @@
 //! |---|---|
 //! | 2 | a `drop` step breaks the connection, which only went silent before |
 //! | 3 | clients create missing topics, and from Kafka 2.4 on `reassign` uses the admin API with ZooKeeper too |
-//! | 4 | TCP retransmits across a `cut`, which held the data like a proxy before |
+//! | 4 | TCP retransmits across a `cut`, which held the data like a proxy; `bootstrap.servers` takes effect |
 
 use kafka::rules::Rule;
 use kafka::rules::controller::reassignment_tool::ReassignmentTool;
 use kafka::time::Micros;
 use simulator::language::grammar::cluster::ControllerKind;
 use simulator::language::grammar::file::{EventOrder, Scenario};
+use simulator::language::grammar::step::calls::{Call, Method};
 use simulator::language::grammar::step::{Delay, Step, each_step, has_step};
-use simulator::language::grammar::words::Span;
+use simulator::language::grammar::words::{Setting, Span, Table};
 
 /// The longest duration that a step could specify in format 1: 24 hours.
 const LONGEST_SPAN_OF_FORMAT_1: Micros = Micros(24 * 3600 * 1_000_000);
@@ -46,8 +47,21 @@ pub(super) fn convert(scenario: &mut Scenario, number: u64) -> Additions {
     }
     if number < 4 {
         added.has_proxy = put_proxies(&mut scenario.steps);
+        bootstrap_from_all_brokers(scenario);
     }
     added
+}
+
+/// Removes each client's `bootstrap.servers`, which had no effect before format 4.
+fn bootstrap_from_all_brokers(scenario: &mut Scenario) {
+    let remove = |settings: &mut Table<Setting>| settings.0.retain(|(name, _)| name != "bootstrap.servers");
+    remove(&mut scenario.cluster.consumers.settings);
+    scenario.cluster.clients.0.iter_mut().for_each(|(_, client)| remove(&mut client.settings));
+    each_step(&mut scenario.steps, &mut |step| {
+        if let Step::Call(Call { method: Method::Create(created), .. }) = step {
+            remove(&mut created.settings);
+        }
+    });
 }
 
 /// Gives each `cut` the meaning that it had before format 4. Returns whether that has changed a step.

@@ -1,5 +1,6 @@
 //! Tests the steps and keys for names, addresses and listeners.
 
+use crate::support::folder::Folder;
 use kafka::endpoint::Address;
 use serde_json::{Value, json};
 use simulator::language::syntax::source::Source;
@@ -140,5 +141,23 @@ fn a_cluster_that_cannot_start_names_its_wrong_listener() {
     for listener in ["brokers", "controllers"] {
         let error = play_with(&json!({ listener: "localhost" }), "2.8", &json!([])).err().unwrap();
         assert!(error.contains(&format!("`advertise.{listener}` is `localhost`")), "{error}");
+    }
+}
+
+#[test]
+fn an_older_file_bootstraps_from_all_brokers_whatever_its_list_says() {
+    for (format, result) in [(3, "acked"), (4, "failed")] {
+        let scenario = json!({
+            "format": format, "title": "A case", "verdicts": { "4.4": "holds" },
+            "cluster": {
+                "brokers": 2, "topics": { "t": { "assignment": [[1]] } },
+                "clients": { "producer-1": { "bootstrap.servers": "broker-0:9092", "max.block.ms": 2000 } },
+            },
+            "steps": [
+                { "kill": "broker-0" }, { "produce": { "to": "t-0", "value": "m1" } }, { "run_for": "3s" },
+                { "expect": { result: "m1" } },
+            ],
+        });
+        Folder::with(&[("s.json", &scenario.to_string())]).trial("run s.json").says(0, &[]);
     }
 }
