@@ -87,7 +87,7 @@ fn rows() -> Vec<Row> {
 /// run's result and Trial's warnings about the scenario (its `note:` messages).
 fn run_in(scenario: &Value, controller: &str, release: &str) -> (RunResult, Vec<String>) {
     let mut file = scenario.clone();
-    file["format"] = json!(3);
+    file["format"] = json!(4);
     file["title"] = json!("a setting");
     file["allow_no_effect"] = json!(true);
     file["verdicts"] = json!({ release: "holds" });
