@@ -247,10 +247,20 @@ impl<'a> Addresses<'a> {
         }
     }
 
+    /// Returns the broker that is the only voter on a host. That names one which advertises its machine's own name.
+    fn voter_at(&self, entry: &Endpoint) -> Option<usize> {
+        let mut servers = self.brokers.all.iter().filter_map(|broker| broker.server);
+        let voters = servers.find_map(|server| server.node.get("controller.quorum.voters"))?;
+        let all = voters.value.split(',').filter_map(|voter| voter.split_once('@'));
+        let there = Vec::from_iter(all.filter(|(_, address)| Endpoint::parse(address).host == entry.host));
+        let [(id, _)] = there[..] else { return None };
+        self.brokers.new_id(id.trim().parse().ok()?).filter(|_| !is_loopback(&entry.host))
+    }
+
     /// Returns the broker that a bootstrap address names.
     fn broker_of(&self, entry: &Endpoint) -> Option<usize> {
         if self.kubernetes.is_none() {
-            return self.advertiser(entry).map(|(index, _)| index);
+            return self.advertiser(entry).map(|(index, _)| index).or_else(|| self.voter_at(entry));
         }
         // The name of a pod, and of its Service, ends with the node's id.
         self.brokers.new_id(first_label(&entry.host).rsplit_once('-')?.1.parse().ok()?)

@@ -195,12 +195,12 @@ fn steps_of(incident: Template, description: &Description) -> Result<(&'static s
             "A rolling restart while records are produced",
             json!([{ "rolling_restart": { "of": "brokers" } }]),
         ),
-        Template::KubernetesRoll
+        Template::KubernetesRoll | Template::ClusterReplaced
             if description.control_plane == Some(ControlPlane::Combined)
                 && description.cluster["advertise"]["controllers"] == "address" =>
         {
             return Err(Problem::new(
-                "the voters have fixed IP addresses, so a roll at new ones ends the quorum",
+                "the voters have fixed IP addresses, so the quorum ends when they get new ones",
             )
             .help("write their names in controller.quorum.voters, or choose --incident rolling-restart"));
         }

@@ -47,6 +47,19 @@ fn the_bootstrap_list_selects_the_listener_and_the_brokers() {
 }
 
 #[test]
+fn a_bootstrap_server_may_name_a_broker_by_its_host_as_a_voter() {
+    let [one, two, three] = [1, 2, 3].map(|id| {
+        format!(
+            "node.id={id}\nprocess.roles=broker,controller\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n\
+             controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@k-1:9093,2@k-2:9093,3@k-3:9093\n"
+        )
+    });
+    let files = [("s1", &*one), ("s2", &*two), ("s3", &*three), ("p", "bootstrap.servers=k-2:9092")];
+    let cluster = cluster(&new(&files, "--producer-properties p").0);
+    assert_eq!(cluster["clients"]["producer-1"]["bootstrap.servers"], "broker-1");
+}
+
+#[test]
 fn what_a_scenario_cannot_have_is_refused() {
     let (one, two) = (broker(1, "10.0.0.1"), broker(2, "localhost"));
     let client = ("p", "bootstrap.servers=10.0.0.1:9092");
@@ -62,7 +75,9 @@ fn voters_with_ip_addresses_cannot_move_and_mean_nothing_with_zookeeper() {
         [("s1", "node.id=1\nprocess.roles=broker,controller\ncontroller.quorum.voters=1@10.0.0.1:9093")];
     assert_eq!(cluster(&new(&files, "").0)["advertise"], json!({ "controllers": "address" }));
     assert_eq!(cluster(&new(&files, "--era 3.9 --control-plane zookeeper").0)["advertise"], Value::Null);
-    new(&files, "--incident kubernetes-roll").1.says(2, &["fixed IP addresses"]);
+    for incident in ["kubernetes-roll", "cluster-replaced"] {
+        new(&files, &format!("--incident {incident}")).1.says(2, &["fixed IP addresses"]);
+    }
 }
 
 const STRIMZI: &str = "
