@@ -336,7 +336,8 @@ const MISPLACED_KEYS: [(&[&str], &str); 8] = [
 /// Returns the hint that names the right place for the unknown key `given`, if it has one elsewhere. The place at
 /// which the user wrote it is recognised from `known`, the keys that are valid there.
 pub fn right_place(given: &str, known: &[&str]) -> Option<&'static str> {
-    if given == "refused" {
+    // The user may mean the word `reset`, with which a connection is refused.
+    if given == "refused" && !known.contains(&"unreachable") {
         return Some(REFUSED);
     }
     if !known.contains(&"brokers") && !known.contains(&"verdicts") {

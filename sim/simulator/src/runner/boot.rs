@@ -105,7 +105,7 @@ impl Runner<'_> {
         let observed = ClusterView(&self.world);
         let partitions = observed.0.nodes.control_plane().partitions();
         let states = partitions.into_iter().map(|of| observed.state_in_words(of));
-        let instead = self.wrong_listener().into_iter().chain(states).collect();
+        let instead = self.wrong_listener().map_or_else(|| states.collect(), |cause| vec![cause]);
         let what = format!(
             "the cluster did not come up: timed out after {seconds} s waiting until {what}",
             seconds = PATIENCE.0 / 1_000_000

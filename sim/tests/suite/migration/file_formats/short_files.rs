@@ -216,6 +216,8 @@ fn a_misplaced_key_gets_its_right_place() {
     for (key, hint) in [("racks", "`broker.rack`"), ("release", "`verdicts`")] {
         assert_fails(&file("4.4", json!({ key: 3 }), json!({ "run_for": "1s" })), hint);
     }
+    let cluster = json!({ "brokers": 3, "network": { "vacant": "refused" } });
+    assert_fails(&file("4.4", cluster, json!({ "run_for": "1s" })), "`reset`");
 }
 
 #[test]
