@@ -3,7 +3,7 @@
 
 use kafka::endpoint::Address;
 use kafka::ids::{BrokerId, NodeId};
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 
 /// The port of a broker at each of these hosts. It is none of those at which 127.0.0.1 leads to a broker, so that a
 /// client finds nothing at an advertised `localhost`.
@@ -29,6 +29,14 @@ pub(crate) fn address_at(ip: Ipv4Addr) -> Option<Address> {
     let after = |first: Ipv4Addr| ip.to_bits().checked_sub(first.to_bits());
     let stable = || Some(Address::Stable(NodeId(after(FIRST_STABLE)?.try_into().ok()?)));
     after(FIRST_MACHINE).map(Address::Machine).or_else(stable)
+}
+
+/// Returns an address that a program has used, if it is one of the simulated network.
+pub(crate) fn simulated_ip(ip: IpAddr) -> Option<Ipv4Addr> {
+    match ip {
+        IpAddr::V4(ip) if ip.is_loopback() && address_at(ip).is_some() => Some(ip),
+        _ => None,
+    }
 }
 
 #[cfg(test)]

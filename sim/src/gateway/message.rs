@@ -17,6 +17,8 @@ pub(crate) enum Peer {
     /// The broker with this id.
     Broker(i32),
     Server(PartName),
+    /// The program's own machine, at the port of a broker that advertises `localhost`.
+    Localhost,
 }
 
 /// Something that a program or the user has done.

@@ -3,6 +3,7 @@
 use super::authentication::Security;
 use super::brokers::Brokers;
 use super::control::{Access, Control};
+use super::hosts::PORT_OF_HOSTS;
 use super::message::{Message, Peer};
 use super::ports::{Addresses, Listen, Ports};
 use super::system_ports::{Relay, Served};
@@ -61,8 +62,11 @@ impl<'a> Gateway<'a> {
 
     /// Returns the broker or the part of a system that has an address.
     pub fn peer_at(&self, address: SocketAddr) -> Option<Peer> {
-        let broker = self.ports.broker_at(address);
-        broker.map(|broker| Peer::Broker(broker.0)).or_else(|| self.relay.name_at(address).map(Peer::Server))
+        let broker = self.ports.broker_at(address).map(|broker| Peer::Broker(broker.0));
+        let is_localhost = address == SocketAddr::from((Ipv4Addr::LOCALHOST, PORT_OF_HOSTS));
+        broker
+            .or_else(|| self.relay.name_at(address).map(Peer::Server))
+            .or(is_localhost.then_some(Peer::Localhost))
     }
 
     /// Returns the addresses on which the brokers listen.

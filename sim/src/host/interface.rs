@@ -228,6 +228,8 @@ pub(crate) enum ProcessEvent {
     Printed(Vec<u8>),
     /// A connection to a port of [`Host::listen`] or [`Host::declare`] was refused.
     Refused(SocketAddr),
+    /// A SYN for a port of [`Host::listen`] was lost.
+    Unanswered(SocketAddr),
     /// The process has connected to the address of [`Names::pool`] for the first time.
     UsesPool,
     /// No thread of the process runs for this time, from now on.

@@ -176,6 +176,9 @@ impl SupervisedHost<'_> {
             supervisor::Event::Refused { address, group } => {
                 Some(Event::Process(*self.running.get(&group)?, ProcessEvent::Refused(address)))
             }
+            supervisor::Event::Unanswered { address, group } => {
+                Some(Event::Process(*self.running.get(&group)?, ProcessEvent::Unanswered(address)))
+            }
             supervisor::Event::UsesPool(group) => {
                 Some(Event::Process(*self.running.get(&group)?, ProcessEvent::UsesPool))
             }

@@ -195,6 +195,13 @@ pub enum Event {
         /// The group of the process that has tried to connect.
         group: GroupId,
     },
+    /// A SYN for a port of [`Supervisor::listen`] was lost.
+    Unanswered {
+        /// The address of the port.
+        address: SocketAddr,
+        /// The group of the process that tries to connect.
+        group: GroupId,
+    },
     /// A group has connected to the address of [`Names::pool`] for the first time.
     UsesPool(GroupId),
     /// These bytes have arrived on a connection.

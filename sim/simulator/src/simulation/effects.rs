@@ -2,7 +2,7 @@
 //! the requests. Also reports the actions to the event recorder.
 
 use crate::base::facts::{EventId, Fact, LifeEvent, MessageEvent, Side};
-use crate::base::nodes::Process;
+use crate::base::nodes::{Process, is_feeder};
 use crate::base::record_name::RecordName;
 use crate::engine::kernel::Kernel;
 use crate::engine::kernel::probe::Category;
@@ -17,6 +17,7 @@ use crate::simulation::application_log::What;
 use crate::story::recorder::Known;
 use crate::story::timeline::TimelineContext;
 use kafka::command::Delivery;
+use kafka::endpoint::{Address, Listener};
 use kafka::ids::{ConnectionId, NodeId};
 use kafka::log::batch::RecordBatch;
 use kafka::log::conversion::as_in_the_log;
@@ -45,6 +46,11 @@ impl World {
                     usize::from(to.0) < self.nodes.slots.len(),
                     "{node} connects to {to}, which does not exist"
                 );
+                // A feed that has lost the brokers would leave the user's service untested, so it always finds them.
+                let leads_there =
+                    |at| network.addresses.receiver(node, at, Listener::Clients, leaves) == Some(to);
+                let is_astray = is_feeder(self.nodes.name(node)) && !address.is_some_and(leads_there);
+                let address = if is_astray { Some(Address::Stable(to)) } else { address };
                 let connection = network.connect(scheduler, (node, to, channel), address, leaves);
                 let gives_up = leaves + SYSTEM_CONNECT_TIMEOUT;
                 scheduler.schedule(gives_up, 0, id, Pending::ConnectTimeOut(connection));

@@ -145,6 +145,8 @@ pub(crate) struct Activity<'a> {
     pub has_waiting_fault: bool,
     /// The time by which all outages and delays of a system's servers so far will have ended.
     pub server_faults_end: Time,
+    /// The time by which the outages of DNS so far will have ended, and the running brokers will be ready for clients.
+    pub network_faults_end: Time,
     /// Whether a program waits to repeat a SYN that would now be answered. Only its host knows that.
     pub awaits_syn: bool,
 }
@@ -169,6 +171,7 @@ impl<'a> Activity<'a> {
             throttled_until: Time::ZERO,
             has_waiting_fault: effects.waiting > 0,
             server_faults_end: programs.system.faults_end,
+            network_faults_end: Time::ZERO,
             awaits_syn: false,
         }
     }
@@ -389,6 +392,15 @@ pub(crate) enum ServiceEvent {
     Refused {
         instance: InstanceId,
         peer: Peer,
+        /// As for [`ServiceEvent::Connects`].
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        at: Option<Ipv4Addr>,
+    },
+    /// The same for a SYN that has got no answer.
+    Unanswered {
+        instance: InstanceId,
+        peer: Peer,
+        at: Option<Ipv4Addr>,
     },
     /// An instance has connected to one of Kafka's names, which lead to any broker that is running.
     UsesNameOfCluster {

@@ -5,16 +5,43 @@ use super::before::Lack;
 use super::clues::{quoted, store_error, unnamed_topics};
 use super::flow::Flow;
 use crate::gateway::Peer;
-use crate::harness::run_history::conduct::Trouble;
+use crate::harness::run_history::conduct::{Trouble, Unreached};
 use crate::harness::run_history::system::ServerExchange;
 use crate::harness::run_history::{ClusterHistory, ServiceHistory, State, entries_of};
 use kafka::collections::SortedSet;
 use kafka::ids::BrokerId;
-use kafka::time::Time;
+use kafka::time::{Micros, Time};
 use simulator::base::layout::few;
 use simulator::base::real_programs::instance::InstanceId;
 use simulator::base::real_programs::system::Caller;
 use simulator::language::grammar::step::expectation::Dataset;
+
+/// The longest time between two SYNs of a client that keeps trying to connect.
+const LONGEST_SYN_INTERVAL: Micros = Micros(70_000_000);
+
+/// Says what an instance cannot connect to, and why. The clause follows the instance's name.
+pub(crate) fn cannot_connect(why: Unreached, service: &ServiceHistory) -> String {
+    let name = why.broker().and_then(|broker| service.plan.brokers.get(&broker));
+    let name = name.map_or("a broker", String::as_str);
+    let reason = match why {
+        Unreached::Localhost => "at the `localhost` that it advertises, which is the client's own machine",
+        Unreached::FormerAddress(_) => "at an address that the broker no longer has",
+        Unreached::NotReady(_) => "before that is ready for clients",
+        Unreached::Cut(_) => "over a link that is cut",
+        Unreached::BlockedListener(_) => "at a listener that is blocked",
+        Unreached::NoPower(_) => "on a machine without power",
+    };
+    format!("tries to connect to {name} {reason}")
+}
+
+/// Returns a clause about an instance that still uses a wrong host for a broker at the end of the run.
+pub(super) fn wrong_host(service: &ServiceHistory, cluster: &ClusterHistory) -> Option<String> {
+    let all = service.observed.conduct.unreached.iter().rev();
+    let (_, instance, why) = all
+        .take_while(|(at, ..)| *at + LONGEST_SYN_INTERVAL >= cluster.ended)
+        .find(|(.., why)| matches!(why, Unreached::Localhost | Unreached::FormerAddress(_)))?;
+    Some(format!("{instance} {}", cannot_connect(*why, service)))
+}
 
 /// Returns a clause about the topics that the service keeps asking for, and that do not exist.
 pub(super) fn missing_topics(service: &ServiceHistory) -> Option<String> {
@@ -65,6 +92,7 @@ pub(super) fn single_address(service: &ServiceHistory, cluster: &ClusterHistory)
 pub(super) fn of_lack(lack: &Lack<'_>, service: &ServiceHistory, cluster: &ClusterHistory) -> Vec<String> {
     let refused = service.observed.conduct.refused.iter();
     let mut causes = Vec::from_iter(refused.map(|reason| format!("a connection was closed: {reason}")));
+    causes.extend(wrong_host(service, cluster));
     if let Lack::Output(flow) = lack {
         causes.extend(failed_store(flow, service));
         causes.extend(unread_input(flow, service));

@@ -17,7 +17,7 @@ pub(super) mod after;
 pub(super) mod awaited;
 pub(super) mod baseline;
 pub(super) mod before;
-mod causes;
+pub(crate) mod causes;
 mod checked;
 mod clues;
 pub(super) mod commits;

@@ -251,7 +251,8 @@ impl ServiceVerdict {
             let failure =
                 if has_plain_cause { "the service stays behind" } else { &self.failures[0].message };
             let symptom = format!("even without faults, {failure}");
-            let causes = missing_topics.into_iter().chain(causes::errors(history, cluster)).collect();
+            let plain = missing_topics.into_iter().chain(causes::wrong_host(history, cluster));
+            let causes = plain.chain(causes::errors(history, cluster)).collect();
             return self.fail_control(symptom, causes, history);
         }
         self.has_failed_control = history.is_warming_up() && has_failed;
@@ -268,9 +269,10 @@ impl ServiceVerdict {
                 Kind::NeverConnected | Kind::KeepsCrashing | Kind::KeepsRefusing | Kind::Behind
             )
         };
-        let single_address = causes::single_address(history, cluster)
+        let unreached = causes::wrong_host(history, cluster)
+            .or_else(|| causes::single_address(history, cluster))
             .filter(|_| self.failures.iter_mut().any(|it| has_stopped(&it)));
-        match (self.failures.iter_mut().find(has_stopped), single_address.or(missing_topics)) {
+        match (self.failures.iter_mut().find(has_stopped), unreached.or(missing_topics)) {
             (Some(failure), Some(clause)) => failure.message += &format!("; {clause}"),
             (None, Some(clause)) => self.notes.push(format!("warning: {clause}")),
             (Some(failure), None) if !had_fault => {

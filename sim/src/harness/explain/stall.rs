@@ -3,9 +3,11 @@
 use super::shape::{Answer, Party, Shape};
 use super::wording::{Actor, Event, answer, seconds};
 use crate::gateway::Peer;
+use crate::harness::checks::causes::cannot_connect;
 use crate::harness::checks::named;
 use crate::harness::checks::stalls::in_seconds;
 use crate::harness::run_history::ClusterHistory;
+use crate::harness::run_history::conduct::Unreached;
 use crate::harness::run_history::waiting::{Activity, Outcome, Owner, Release, RequestWait, Sent, Waiting};
 use kafka::collections::SortedMap;
 use kafka::ids::{BrokerId, TopicPartition};
@@ -70,6 +72,7 @@ pub(super) fn events(waiting: &Waiting, cluster: &ClusterHistory) -> Vec<Event> 
         report.last_fetch();
         report.long_waits();
         report.refused_connections();
+        report.unreached_brokers();
         report.calls();
         report.requests();
         report.silence();
@@ -205,6 +208,7 @@ impl Report<'_> {
         for (peer, (first, last)) in by_peer.into_iter().take(MOST_OF_KIND) {
             let (name, party) = match peer {
                 Peer::Server(server) => (server.to_string(), Party::Server(server)),
+                Peer::Localhost => continue,
                 Peer::Broker(id) => {
                     let Some(name) = service.plan.brokers.get(&BrokerId(id)) else { continue };
                     (name.clone(), Party::Broker(name.as_str().into()))
@@ -220,6 +224,26 @@ impl Report<'_> {
                 text,
                 Shape::arrow(Party::Instance(self.instance), party, "connect".to_owned(), refused),
             );
+        }
+    }
+
+    /// Describes the attempts to connect that the network has stopped. Those that have gone on the longest come first.
+    fn unreached_brokers(&mut self) {
+        let service = self.cluster.service.as_ref().expect("a stall is that of a service");
+        let mut by_reason: SortedMap<Unreached, (Time, Time)> = SortedMap::new();
+        for (at, instance, why) in &service.observed.conduct.unreached {
+            if *instance == self.instance && self.waiting.standstill.period.contains(at) {
+                by_reason.entry(*why).or_insert((*at, *at)).1 = *at;
+            }
+        }
+        let mut all = Vec::from_iter(by_reason);
+        all.sort_by_key(|(_, (_, last))| Reverse(*last));
+        for (why, (first, last)) in all.into_iter().take(MOST_OF_KIND) {
+            let mut text = cannot_connect(why, service);
+            if last > first {
+                text += &format!(", and still does at {}", seconds(last));
+            }
+            self.add_note(first, text);
         }
     }
 

@@ -47,7 +47,7 @@ enum End {
     Release(Option<String>),
     /// This step, which undoes a change of an ACL, a password or a quota.
     Undo(Box<Step>),
-    /// The step changes a machine or a clock, and only a further such step can undo that.
+    /// The step changes a machine, a clock or a listener, and only a further such step can undo that.
     Unknown,
 }
 
@@ -116,8 +116,10 @@ impl Faults {
             Step::Hold(which) | Step::Drop(which) => End::Release(which.name.clone()),
             Step::Delay(which) => End::Release(which.name.clone()),
             Step::Respond(Respond { span: Some(span), .. }) => End::At(now + span.0),
+            Step::DnsOutage(outage) => End::At(now + outage.span.0),
             Step::Respond(respond) if respond.count.is_none() => End::Release(respond.name.clone()),
-            Step::SlowCpu(_)
+            Step::Advertise(_)
+            | Step::SlowCpu(_)
             | Step::Disk(_)
             | Step::StepClock(_)
             | Step::SkewClock(_)

@@ -7,7 +7,7 @@ use crate::harness::backend::{ClusterState, Order, ServiceEvent, SystemEvent};
 use crate::harness::plan::ServicePlan;
 use crate::harness::processes::PRINTS;
 use crate::harness::run_history::baseline::add_part;
-use crate::harness::run_history::conduct::{Conduct, TopicUse, Trouble};
+use crate::harness::run_history::conduct::{Conduct, TopicUse, Trouble, Unreached};
 use crate::harness::run_history::controls::LastRound;
 use crate::harness::run_history::printed_errors::is_error;
 use crate::harness::run_history::sequences::Item;
@@ -232,6 +232,15 @@ impl ServiceObserver {
         first.get_or_insert_with(|| refusal.to_owned());
     }
 
+    /// Notes an attempt to connect that has failed in the network, and not at a broker.
+    pub fn on_unreached(&mut self, instance: InstanceId, why: Unreached, now: Time) {
+        let conduct = &mut self.observed().conduct;
+        conduct.unreached.push((now, instance, why));
+        if let Some(broker) = why.broker() {
+            conduct.work.entry(instance).or_default().add_contact(broker);
+        }
+    }
+
     /// Notes what an event says about the controls of the run.
     pub fn on_event(&mut self, event: &ServiceEvent, now: Time) {
         let Observations { controls, conduct, logs, baselines, .. } = self.observed();
@@ -255,7 +264,7 @@ impl ServiceObserver {
                         Some(LastRound { began: now, repetitions: Vec::new(), earlier_calls });
                 }
             },
-            ServiceEvent::Refused { instance, peer } => {
+            ServiceEvent::Refused { instance, peer, .. } => {
                 conduct.refused_connections.push((now, *instance, *peer));
                 if let Peer::Broker(id) = peer {
                     conduct.work.entry(*instance).or_default().add_contact(BrokerId(*id));

@@ -279,7 +279,10 @@ impl Conductor {
             service: &self.service,
             cluster,
             activity,
-            faults_end: supervision.faults_end().max(activity.server_faults_end),
+            faults_end: supervision
+                .faults_end()
+                .max(activity.server_faults_end)
+                .max(activity.network_faults_end),
             is_feeding: !activity.is_feed_written || busy.system.is_feeding,
             advanced_at: self.watch.advanced_at(),
             longest_stall: self.watch.longest_stall(&self.service, activity),

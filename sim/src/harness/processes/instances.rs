@@ -2,6 +2,7 @@
 
 use super::output::Lines;
 use super::program::{Launch, LogFile, Particulars, Program};
+use crate::gateway::hosts::simulated_ip;
 use crate::gateway::{Addresses, Gateway, Peer};
 use crate::harness::backend::{Order, ServiceEvent};
 use crate::host::{self, Clock, Container, Host, ProcessEvent, ProcessId, Signal, Survivors};
@@ -16,7 +17,7 @@ use std::time::Duration;
 /// How often the logs are read for their length, if the host does not report what is printed.
 const OUTPUT_INTERVAL: Micros = Micros(50_000);
 
-/// How often a peer's refusals of one instance are reported. A client may try to connect without any pause.
+/// How often an instance's failed attempts at one peer are reported. A client may try without any pause.
 const REFUSAL_INTERVAL: Micros = Micros(1_000_000);
 
 /// The instances that were ever started. They outlast a reset of the cluster, because a test does.
@@ -34,7 +35,7 @@ struct Instance {
     addresses: Addresses,
     process: Process,
     lines: Lines,
-    /// When the next connection that each peer refuses is reported.
+    /// When the next connection that each peer refuses or does not answer is reported.
     next_refusals: SortedMap<Peer, Time>,
 }
 
@@ -234,14 +235,18 @@ impl<'a> Instances<'a> {
                 vec![ServiceEvent::Stalls { instance: id, millis: span.as_millis() as u64 }]
             }
             ProcessEvent::UsesPool => vec![ServiceEvent::UsesNameOfCluster { instance: id }],
-            ProcessEvent::Refused(address) => {
+            ProcessEvent::Refused(address) | ProcessEvent::Unanswered(address) => {
                 let Some(peer) = gateway.peer_at(address) else { return Vec::new() };
                 let next_report = instance.next_refusals.entry(peer).or_default();
                 if now < *next_report {
                     return Vec::new();
                 }
                 *next_report = now + REFUSAL_INTERVAL;
-                vec![ServiceEvent::Refused { instance: id, peer }]
+                let at = simulated_ip(address.ip());
+                vec![match event {
+                    ProcessEvent::Refused(_) => ServiceEvent::Refused { instance: id, peer, at },
+                    _ => ServiceEvent::Unanswered { instance: id, peer, at },
+                }]
             }
             // A fault has killed the instance while this event was waiting.
             ProcessEvent::Exited(_) if instance.process != Process::Running(process) => Vec::new(),

@@ -44,14 +44,42 @@ pub(crate) struct Conduct {
     pub refused: Option<String>,
     /// The last line of an instance that reads like an error.
     pub printed_error: Option<(InstanceId, String)>,
-    /// The connections that were refused, in the order of time. There is at most one a second for each pair.
+    /// The connections that a peer has refused, in the order of time. There is at most one a second for each pair.
     pub refused_connections: Vec<(Time, InstanceId, Peer)>,
+    /// The same for the attempts to connect that have reached no broker.
+    pub unreached: Vec<(Time, InstanceId, Unreached)>,
     /// The highest offset that each group has tried to commit.
     tried_offsets: SortedMap<(Arc<str>, TopicPartition), Offset>,
     /// For each group and topic, how many commits have moved an offset forward by each distance.
     commit_steps: SortedMap<(Arc<str>, Topic), SortedMap<u64, u64>>,
     /// The index of the latest series of each instance and trouble.
     latest: SortedMap<(InstanceId, Trouble), usize>,
+}
+
+/// Why an attempt to connect has reached no broker.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Unreached {
+    /// The client has used the `localhost` that a broker advertises.
+    Localhost,
+    FormerAddress(BrokerId),
+    NotReady(BrokerId),
+    Cut(BrokerId),
+    BlockedListener(BrokerId),
+    NoPower(BrokerId),
+}
+
+impl Unreached {
+    /// Returns the broker that the client has wanted, if that is known.
+    pub fn broker(self) -> Option<BrokerId> {
+        match self {
+            Unreached::Localhost => None,
+            Unreached::FormerAddress(broker)
+            | Unreached::NotReady(broker)
+            | Unreached::Cut(broker)
+            | Unreached::BlockedListener(broker)
+            | Unreached::NoPower(broker) => Some(broker),
+        }
+    }
 }
 
 /// What all processes of one instance have done.

@@ -298,6 +298,9 @@ fn in_words((at, input): &(Time, Input), owners: &SortedMap<u64, InstanceId>) ->
         Input::Service(ServiceEvent::Refused { instance, .. }) => {
             format!("a connection of {instance} is refused")
         }
+        Input::Service(ServiceEvent::Unanswered { instance, .. }) => {
+            format!("{instance} tries to connect, and gets no answer")
+        }
         Input::Service(ServiceEvent::UsesNameOfCluster { instance }) => {
             format!("{instance} connects to a name of Kafka")
         }

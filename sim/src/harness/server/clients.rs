@@ -2,7 +2,7 @@
 
 use crate::gateway::Gateway;
 use crate::gateway::authentication::{Checked, Gate, Users};
-use crate::gateway::hosts::address_at;
+use crate::gateway::hosts::simulated_ip;
 use crate::harness::backend::{Input, ServiceEvent};
 use crate::host::ConnectionId;
 use bytes::Bytes;
@@ -47,10 +47,7 @@ impl<'a> Clients<'a> {
         if let Some(instance) = instance {
             trace!(connection = %id, "the connection belongs to {instance}");
         }
-        let at = match ip {
-            IpAddr::V4(ip) if ip.is_loopback() && address_at(ip).is_some() => Some(ip),
-            _ => None,
-        };
+        let at = simulated_ip(ip);
         let earlier =
             self.connections.insert(id, Connection { broker, instance, at, is_used: false, certified: None });
         assert!(earlier.is_none(), "the connection {id} is opened once");

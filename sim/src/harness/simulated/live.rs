@@ -5,7 +5,7 @@ use super::page::Beginning;
 use super::record::{Recorder, Writer};
 use super::session::Session;
 use super::snapshot::Snapshot;
-use super::{audit, state, story};
+use super::{audit, state, story, ways_in};
 use crate::gateway::control::{Answer, Caller, Query};
 use crate::harness::backend::{Activity, Advanced, Cluster, ClusterState, Decision, Input, Output, Stepped};
 use crate::harness::checks::SessionVerdict;
@@ -111,6 +111,7 @@ impl Cluster for Simulated<'_> {
         Activity {
             file_steps_ended: run.file_steps_ended(),
             disturbed_messages: effects.messages + front.denials,
+            network_faults_end: ways_in::faults_end(run.world()),
             throttled_until: front.throttled_until(run.world()),
             ..Activity::of(&run.world().programs, run.feed(), effects)
         }

@@ -5,6 +5,7 @@
 
 use super::front::Front;
 use super::snapshot::Snapshot;
+use super::ways_in::unreached;
 use crate::harness::backend::{
     Advanced, ClusterState, Decision, Input, ListError, Output, ServiceEvent, Stepped, Steps, SystemEvent,
 };
@@ -120,7 +121,10 @@ impl<'a> Session<'a> {
     fn on_service_event(&mut self, event: ServiceEvent) {
         let world = self.run.world_mut();
         if let Some(service) = &mut self.front.service {
-            service.on_event(&event, world.now());
+            match unreached(&event, world) {
+                Some((instance, why)) => service.on_unreached(instance, why, world.now()),
+                None => service.on_event(&event, world.now()),
+            }
         }
         match event {
             ServiceEvent::Listens { instance, ports } => self.front.set_ports(instance, ports),
@@ -140,6 +144,7 @@ impl<'a> Session<'a> {
             | ServiceEvent::Hindered(_)
             | ServiceEvent::LongestStall { .. }
             | ServiceEvent::Refused { .. }
+            | ServiceEvent::Unanswered { .. }
             | ServiceEvent::UsesNameOfCluster { .. }
             | ServiceEvent::Slow(_)
             | ServiceEvent::AdvancedLate(_)

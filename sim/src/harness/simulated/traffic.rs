@@ -128,7 +128,8 @@ impl FaultyNodes for World {
 
     fn serves(&self, node: NodeId) -> bool {
         let is_broker = self.nodes.broker_nodes().any(|(_, broker)| broker == node);
-        !is_broker || self.nodes.broker(node).is_some_and(|broker| broker.is_serving())
+        let is_ready = self.kernel.network.addresses.ready_at(node) <= self.now();
+        !is_broker || is_ready && self.nodes.broker(node).is_some_and(|broker| broker.is_serving())
     }
 
     fn real_clients(&self) -> Vec<NodeId> {

@@ -1,14 +1,17 @@
 //! How real programs reach the brokers of the simulated cluster: what each address does with a SYN, what DNS answers,
 //! and which hosts a response names. A program's own resolver and caches decide the rest.
 
-use crate::gateway::hosts::{PORT_OF_HOSTS, ip_of, name_of};
-use crate::gateway::{reach_of_broker, reach_over, silence, vacancy};
-use crate::harness::backend::Output;
+use crate::gateway::hosts::{PORT_OF_HOSTS, address_at, ip_of, name_of};
+use crate::gateway::{Peer, reach_of_broker, reach_over, silence, vacancy};
+use crate::harness::backend::{Output, ServiceEvent};
+use crate::harness::run_history::conduct::Unreached;
 use crate::host::{Reach, Records};
 use kafka::endpoint::{Address, Host, Listener};
 use kafka::ids::{BrokerId, NodeId};
 use kafka::messages::Response;
+use kafka::time::Time;
 use kafka::wire;
+use simulator::base::real_programs::instance::InstanceId;
 use simulator::engine::net::Network;
 use simulator::simulation::World;
 use std::collections::{BTreeMap, VecDeque};
@@ -75,6 +78,49 @@ fn reach_between(network: &Network, client: NodeId, broker: NodeId) -> Reach {
     let of_listener = network.listener_cuts.get((client, broker), Listener::Clients);
     let there = network.links.cut_kind(client, broker).or(of_listener.map(|cut| cut.kind));
     reach_over(there, network.links.cut_kind(broker, client))
+}
+
+/// If an event is an attempt to connect that the network has stopped, returns its instance and the reason.
+pub(super) fn unreached(event: &ServiceEvent, world: &World) -> Option<(InstanceId, Unreached)> {
+    let (ServiceEvent::Refused { instance, peer, at } | ServiceEvent::Unanswered { instance, peer, at }) =
+        event
+    else {
+        return None;
+    };
+    let broker = match peer {
+        Peer::Broker(id) => BrokerId(*id),
+        Peer::Localhost => return Some((*instance, Unreached::Localhost)),
+        Peer::Server(_) => return None,
+    };
+    let (network, node) = (&world.kernel.network, world.nodes.broker_node(broker)?);
+    let address = at.and_then(address_at).unwrap_or(Address::Stable(node));
+    let links = world.nodes.external().map(|client| reach_between(network, client, node));
+    let why = if matches!(address, Address::Machine(_)) && network.addresses.of(node) != Some(address) {
+        Unreached::FormerAddress(broker)
+    } else if network
+        .addresses
+        .receiver(all_clients(world), address, Listener::Clients, world.now())
+        .is_none()
+    {
+        Unreached::NotReady(broker)
+    } else if reach_of_broker(links, Reach::Open) != Reach::Open {
+        match network.listener_cuts.get((all_clients(world), node), Listener::Clients) {
+            Some(_) => Unreached::BlockedListener(broker),
+            None => Unreached::Cut(broker),
+        }
+    } else if !world.kernel.machines[usize::from(node.0)].powered {
+        Unreached::NoPower(broker)
+    } else {
+        return None;
+    };
+    Some((*instance, why))
+}
+
+/// Returns when the faults on the way to the brokers will have ended that no further step has to end.
+pub(super) fn faults_end(world: &World) -> Time {
+    let addresses = &world.kernel.network.addresses;
+    let ready = world.nodes.broker_nodes().map(|(_, node)| addresses.ready_at(node));
+    ready.fold(addresses.dns.fails_until(), Time::max)
 }
 
 /// Returns the host and the port of each broker, as a response gives them to a program that uses those hosts.

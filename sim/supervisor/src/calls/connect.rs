@@ -103,6 +103,10 @@ impl Supervisor {
                 let since = waiting.since;
                 let due = repeats.iter().map(|span| since + span.as_micros() as Time).find(|due| *due > at);
                 if due.is_some() {
+                    let address = attempt.destination.address;
+                    if self.network.owner_ports.contains(&address) {
+                        self.events.push_back(Event::Unanswered { address, group: attempt.group });
+                    }
                     return self.network.attempts.add(Unanswered { due, ..waiting });
                 }
                 drop(waiting.into_end());

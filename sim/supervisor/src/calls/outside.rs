@@ -39,7 +39,7 @@ impl Supervisor {
         inode: u64,
         peer: SocketAddr,
     ) -> Handled {
-        let is_hidden = self.network.hides_name_server(peer);
+        let is_hidden = self.network.hides_name_server(peer, self.now);
         if self.config.is_isolated || is_hidden {
             if !is_hidden {
                 self.caveats.insert(Caveat::Isolated(OutsideServer::Internet(peer)));

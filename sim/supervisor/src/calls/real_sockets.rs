@@ -186,7 +186,7 @@ impl Supervisor {
         let mut translations = Vec::new();
         for &address in all {
             let outside = match address.read(thread.tracee)? {
-                Named::Internet(peer) if self.network.hides_name_server(peer) => {
+                Named::Internet(peer) if self.network.hides_name_server(peer, self.now) => {
                     return Err(Failed::Call(Errno::ECONNREFUSED));
                 }
                 Named::Internet(peer) => {

@@ -113,6 +113,8 @@ pub struct Network {
     pub names: Names,
     /// The further names of [`crate::Supervisor::set_records`].
     pub records: Records,
+    /// The time until which a program may still find one of those without an address.
+    pub lacks_address_until: crate::Time,
     /// The file that the programs of the machine read in place of [`HOSTS_FILE`], by the path at which they see it.
     pub hosts_file: Option<CString>,
     /// Whether a container's connections to its own relayed ports are relayed too.
@@ -139,6 +141,7 @@ impl Network {
             relayed_ports: BTreeMap::new(),
             names: Names::default(),
             records: Records::new(),
+            lacks_address_until: 0,
             hosts_file: None,
             relays_own: false,
             attempts: attempts::Attempts::default(),

@@ -4,11 +4,11 @@
 
 use super::Network;
 use super::ports::{Binding, is_of_this_machine};
-use crate::Supervisor;
 use crate::launch::steps::c_path;
 use crate::state::caveat::DNS_PORT;
 use crate::state::clocks::Clock;
 use crate::state::{FileId, Group};
+use crate::{NEVER, Supervisor, Time};
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -18,6 +18,9 @@ pub const HOSTS_FILE: &str = "/etc/hosts";
 
 /// The entry of the run's directory that the programs read in place of [`HOSTS_FILE`].
 const ENTRY: &str = "hosts";
+
+/// How long a program may use an old [`HOSTS_FILE`]. Go's resolver keeps it for 5 s.
+const LONGEST_CACHE: Time = 6_000_000;
 
 const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
@@ -116,8 +119,8 @@ impl Network {
 
     /// Returns whether an address is that of a name server which a program must not reach. It would ask that for a name
     /// of the run which has no address, and the answer would come from outside, in real time.
-    pub fn hides_name_server(&self, peer: SocketAddr) -> bool {
-        peer.port() == DNS_PORT && self.records.values().any(Vec::is_empty)
+    pub fn hides_name_server(&self, peer: SocketAddr, now: Time) -> bool {
+        peer.port() == DNS_PORT && now < self.lacks_address_until
     }
 
     /// If an address is that of the pool, returns the member whose turn it is.
@@ -141,11 +144,14 @@ impl Supervisor {
     }
 
     /// Replaces the names that change during a run. Only the programs without an image find them in `/etc/hosts`. While
-    /// one has no address, no name server answers.
+    /// one has no address, and for a few seconds after that, no name server answers.
     ///
     /// # Errors
     /// If a file cannot be written.
     pub fn set_records(&mut self, records: Records) -> io::Result<()> {
+        let until = &mut self.network.lacks_address_until;
+        *until =
+            if records.values().any(Vec::is_empty) { NEVER } else { (*until).min(self.now + LONGEST_CACHE) };
         self.network.records = records;
         let file = FileId::of(&self.write_hosts_file()?.metadata()?);
         self.file_times.on_modified(file, self.reading(&Clock::Wall));

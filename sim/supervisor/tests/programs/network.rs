@@ -119,7 +119,9 @@ fn lines_with(changes: &[(u64, Reach)], code: &str) -> String {
     let mut run = Run::start(CONFIG, &python(code));
     run.supervisor.listen(crate::loopback(9092));
     for (second, reach) in changes {
-        assert_eq!(run.next(second * SECOND), None, "{}", run.output);
+        while let Some(event) = run.next(second * SECOND) {
+            assert!(matches!(event, Event::Unanswered { .. }), "{event:?}: {}", run.output);
+        }
         run.supervisor.set_reach(None, crate::loopback(9092), *reach);
     }
     assert_eq!(run.finish(), Exit::Code(0), "{}", run.output);
@@ -136,6 +138,19 @@ fn a_blocking_connect_ends_with_the_answer_to_a_later_syn() {
     assert_eq!(lines(&[(0, Reach::Held), (30, Reach::Open)]), "30.0 1");
     assert_eq!(lines(&[(0, Reach::Vacant(&REPEATS[..2]))]), "7.0 EHOSTUNREACH");
     assert_eq!(lines(&[(0, Reach::Unreachable)]), "0.0 EHOSTUNREACH");
+}
+
+#[test]
+fn the_owner_learns_of_each_lost_syn() {
+    let mut run = Run::start(CONFIG, &python("code_of(connected, 9092); sleep(9)"));
+    run.supervisor.listen(crate::loopback(9092));
+    run.supervisor.set_reach(None, crate::loopback(9092), SILENT);
+    let lost = Event::Unanswered { address: crate::loopback(9092), group: run.group };
+    for second in [0, 1, 7] {
+        assert_eq!(run.next(LIMIT).as_ref(), Some(&lost));
+        assert_eq!(run.supervisor.now() / SECOND, second);
+    }
+    assert_eq!(run.next(20 * SECOND), None, "{}", run.output);
 }
 
 #[test]
@@ -183,6 +198,22 @@ fn a_program_finds_the_present_address_of_a_name_and_sees_that_the_file_has_chan
     }
     run.finish();
     assert_eq!(run.lines(), "0.0 127.78.0.1; 2.0 gaierror; 4.0 127.78.0.2; 6.0 3");
+}
+
+#[test]
+fn no_name_server_answers_while_a_program_may_have_the_file_without_an_address() {
+    let code = "
+        server = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); server.bind(('127.0.0.1', 53))
+        def ask(): socket.socket(socket.AF_INET, socket.SOCK_DGRAM).connect(('127.0.0.1', 53))
+        for _ in range(3):
+            say(code_of(ask)); sleep(5)";
+    let mut run = Run::start(CONFIG, &python(code));
+    for (second, addresses) in [(0, vec![]), (1, vec![[127, 78, 0, 1].into()])] {
+        assert_eq!(run.next(second * SECOND), None, "{}", run.output);
+        run.supervisor.set_records([("broker.test".to_owned(), addresses)].into()).unwrap();
+    }
+    run.finish();
+    assert_eq!(run.lines(), "0.0 ECONNREFUSED; 5.0 ECONNREFUSED; 10.0 None");
 }
 
 #[test]

@@ -47,13 +47,37 @@ fn probe() {
     }
 }
 
-/// Runs [`probe`] in a cluster with these keys. The steps begin after it has learnt the host. Returns the exit code,
-/// the output, and what the program has seen.
-fn run(options: &[&str], mut cluster: Value, steps: &Value) -> (i32, String, String) {
+/// Learns the address of broker 0, and keeps connecting to it.
+#[test]
+#[ignore = "other tests run this as their program"]
+#[allow(clippy::disallowed_methods, reason = "a real program waits")]
+fn stubborn() {
+    let Ok(_) = std::env::var("SEEN") else { return };
+    let bootstrap = std::env::var("BOOTSTRAP_SERVERS").unwrap();
+    let host = advertised(TcpStream::connect(bootstrap.split(',').nth(1).unwrap()).unwrap());
+    let address = host.to_socket_addrs().unwrap().find(|address| address.is_ipv4()).unwrap();
+    loop {
+        std::thread::sleep(Duration::from_secs(5));
+        drop(TcpStream::connect(address));
+    }
+}
+
+fn run(options: &[&str], cluster: Value, steps: &Value) -> (i32, String, String) {
+    run_program(("probe", json!({})), options, cluster, steps)
+}
+
+/// Runs a program as this `service`, in a cluster with these keys. The steps begin after it has learnt the host.
+/// Returns the exit code, the output, and what the program has seen.
+fn run_program(
+    (program, service): (&str, Value),
+    options: &[&str],
+    mut cluster: Value,
+    steps: &Value,
+) -> (i32, String, String) {
     let folder = tempfile::tempdir().unwrap();
     cluster["brokers"] = 2.into();
     let steps =
-        [&[json!({"service": {}}), json!({"run_for": "1s"})], &steps.as_array().unwrap()[..]].concat();
+        [&[json!({"service": service}), json!({"run_for": "1s"})], &steps.as_array().unwrap()[..]].concat();
     let scenario = json!({"format": 4, "cluster": cluster, "steps": steps, "verdicts": {"4.4": "holds"}});
     std::fs::write(folder.path().join("s.json"), scenario.to_string()).unwrap();
     let output = Command::new(crate::TRIAL)
@@ -61,7 +85,7 @@ fn run(options: &[&str], mut cluster: Value, steps: &Value) -> (i32, String, Str
         .args(options)
         .arg("--")
         .arg(std::env::current_exe().unwrap())
-        .args(["--exact", "harness::serve::hosts::probe", "--ignored"])
+        .args(["--exact", &format!("harness::serve::hosts::{program}"), "--ignored"])
         .env("SEEN", "seen")
         .current_dir(folder.path())
         .output()
@@ -127,4 +151,38 @@ fn an_advertised_localhost_leads_to_no_broker() {
 fn in_real_time_a_new_address_is_refused() {
     let (code, output, _) = run(&["--clock", "real"], json!({}), &moving());
     assert!(code == 2 && output.contains("the key `address` cannot be played for real clients"), "{output}");
+}
+
+/// Returns the output for a service that never gets further than its first address of broker 0.
+fn failure_of_stubborn(mut cluster: Value, steps: &Value) -> String {
+    cluster["topics"] = json!({"orders": {"assignment": [[0]]}, "invoices": {"assignment": [[0]]}});
+    let expect = ["orders:invoices:at-least-once"];
+    let service = json!({"feed": ["orders"], "expect": expect, "for": "20s", "catch_up": "30s"});
+    let (code, output, _) = run_program(("stubborn", service), &["--no-shrink"], cluster, steps);
+    assert_eq!(code, 1, "{output}");
+    output
+}
+
+#[test]
+fn the_feed_works_and_a_failure_names_the_advertised_localhost() {
+    let output = failure_of_stubborn(json!({"advertise": {"clients": "localhost"}}), &json!([]));
+    let expected = "has reached invoices; instance 1 tries to connect to a broker at the `localhost`";
+    assert!(output.contains(expected), "{output}");
+}
+
+#[test]
+fn a_failure_names_the_former_address_whatever_answers_there() {
+    for vacant in ["silent", "reset"] {
+        let output = failure_of_stubborn(json!({"network": {"vacant": vacant}}), &moving());
+        let expected =
+            "; instance 1 tries to connect to broker-0 at an address that the broker no longer has";
+        assert!(output.contains(expected) && !output.contains("is refused"), "{output}");
+    }
+}
+
+#[test]
+fn the_time_to_catch_up_begins_when_dns_works_again() {
+    let output = failure_of_stubborn(json!({}), &json!([{"dns_outage": {"for": "5m"}}]));
+    let until = output.split_once("sends no request to Kafka until ").expect(&output).1;
+    assert!(until.split_once('.').unwrap().0.parse::<u32>().unwrap() > 330, "{output}");
 }
