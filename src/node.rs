@@ -281,6 +281,9 @@ pub enum ExitReason {
     EndpointTaken,
     /// A client cannot be created, because no host of `bootstrap.servers` can be resolved.
     NoBootstrapServer,
+    /// A starting broker has no ZooKeeper session within `zookeeper.connection.timeout.ms`. Up to 1.1, it also gives up
+    /// if it cannot resolve ZooKeeper's name.
+    NoZooKeeper,
 }
 
 /// The purpose for which a node needs a random number, such as back-off jitter. Each process has a separate random

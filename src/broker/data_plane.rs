@@ -18,7 +18,7 @@
 use crate::broker::follower::fetcher_manager::{FetcherManager, ToFetch};
 use crate::broker::groups::{Groups, InternalTopic};
 use crate::broker::replica::isr_change::IsrWrite;
-use crate::broker::replica::replica_manager::ReplicaManager;
+use crate::broker::replica::replica_manager::{LoadReport, ReplicaManager};
 use crate::broker::transactions::Transactions;
 use crate::common::Component;
 use crate::config::{BrokerConfig, ThreadConfig, TopicConfig};
@@ -123,8 +123,8 @@ impl DataPlane {
         }
     }
 
-    /// Opens the log directories at start-up. On failure, makes the process exit and returns false.
-    pub(in crate::broker) fn load(&mut self, env: &mut Env<'_>) -> bool {
+    /// Opens the log directories at start-up. On failure, makes the process exit and returns `None`.
+    pub(in crate::broker) fn load(&mut self, env: &mut Env<'_>) -> Option<LoadReport> {
         let node = self.endpoints.node;
         self.endpoints = Endpoints::of(node, env.hosts.configured(node));
         self.groups.make_mut().start(env.now);
@@ -132,7 +132,7 @@ impl DataPlane {
             Ok(report) => {
                 let (clean, partitions) = (report.clean, report.partitions);
                 env.note(|| Note::Broker(BrokerNote::Started { clean, partitions }));
-                return true;
+                return Some(report);
             }
             Err(OpenError::Disk(_)) => {
                 env.note(|| Note::Broker(BrokerNote::LogDirectoryFailed));
@@ -140,7 +140,7 @@ impl DataPlane {
             }
             Err(_) => env.push(Effect::Exit(ExitReason::InconsistentBrokerId)),
         }
-        false
+        None
     }
 
     /// Returns the current response to a Metadata request of this version.

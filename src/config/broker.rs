@@ -23,6 +23,8 @@ pub struct BrokerConfig {
     pub rack: Option<Arc<str>>,
     /// The broker setting `zookeeper.session.timeout.ms`.
     pub zookeeper_session_timeout: Micros,
+    /// The broker setting `zookeeper.connection.timeout.ms`. Without it, the session timeout applies.
+    pub zookeeper_connection_timeout: Option<Micros>,
     /// The broker setting `socket.connection.setup.timeout.ms`; absent before 2.7 (KIP-601).
     pub connection_setup_timeout: Option<Micros>,
     /// The broker setting `socket.connection.setup.timeout.max.ms`.
@@ -171,6 +173,7 @@ settings! {
     BROKER_SETTINGS, fn read(values, id: &BrokerId) -> BrokerConfig {
         rack: text("broker.rack") else None,
         zookeeper_session_timeout: span("zookeeper.session.timeout.ms") else Micros::ZERO,
+        zookeeper_connection_timeout: span_if_known("zookeeper.connection.timeout.ms") else None,
         connection_setup_timeout: span_if_known("socket.connection.setup.timeout.ms") else None,
         connection_setup_timeout_max: span_if_known("socket.connection.setup.timeout.max.ms") else None,
         replica_lag_time_max: span("replica.lag.time.max.ms") else Micros::ZERO,

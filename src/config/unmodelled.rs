@@ -160,10 +160,6 @@ pub const HARMLESS: &[SettingGroup] = &[
             "zookeeper.metadata.migration.min.batch.size",
         ],
     },
-    SettingGroup {
-        reason: "a broker that starts without ZooKeeper keeps trying, like one that its supervisor restarts",
-        names: &["zookeeper.connection.timeout.ms"],
-    },
     SettingGroup { reason: "Kafka never reads it", names: &["zookeeper.sync.time.ms"] },
 ];
 

@@ -12,9 +12,8 @@
 //!
 //! If a caller submits an empty list of operations, the client asks to be woken at once, and then reports completion.
 //!
-//! Left out: `zookeeper.connection.timeout.ms` (a starting broker decides for itself when to give up), the limit on
-//! requests in flight (`zookeeper.max.in.flight.requests`), and authentication. Operations submitted after
-//! [`Session::close`] never complete.
+//! Left out: the limit on requests in flight (`zookeeper.max.in.flight.requests`), and authentication. Operations
+//! submitted after [`Session::close`] never complete.
 
 use crate::collections::SortedSet;
 use crate::endpoint::Address;
@@ -88,6 +87,8 @@ pub const ZOOKEEPER: (NodeId, Channel) = (NodeId::ZOOKEEPER, Channel::ZooKeeper)
 /// The fixed delay before a ZooKeeper client reconnects to the same server (`StaticHostProvider`). It is also the
 /// maximum of the random delay that the client adds.
 const BACK_OFF: Micros = Micros::from_millis(1000);
+/// The longest time between two attempts to connect.
+pub(crate) const LONGEST_BACK_OFF: Micros = Micros(2 * BACK_OFF.0);
 /// The maximum interval between pings (`MAX_SEND_PING_INTERVAL`).
 const MAX_PING_INTERVAL: Micros = Micros::from_millis(10_000);
 

@@ -275,6 +275,34 @@ fn a_restart_before_the_old_session_has_expired_exits_with_node_exists() {
 }
 
 #[test]
+fn a_broker_that_starts_without_zookeeper_exits_and_leaves_its_logs_as_they_were() {
+    for (release, was_clean, timeout) in
+        [("0.10.2", true, None), ("3.9", false, None), ("3.9", true, Some(9_000))]
+    {
+        let mut cluster = Cluster::of(release);
+        cluster.create_topic("t", &[2, 3, 1]);
+        if was_clean {
+            cluster.step(2, NodeCommand::ShutDown.into());
+        } else {
+            cluster.kill(2);
+        }
+        cluster.run(10_000);
+        cluster.exits.clear();
+        cluster.cut.insert(2);
+        cluster
+            .settings
+            .extend(timeout.map(|it: i64| ("zookeeper.connection.timeout.ms".to_owned(), it.to_string())));
+        cluster.start(2);
+        cluster.run(timeout.unwrap_or(6_000) - 1);
+        assert!(cluster.exits.is_empty(), "{release}");
+        cluster.run(2);
+        assert_eq!(cluster.exits, [(2, ExitReason::NoZooKeeper)], "{release}");
+        let is_clean = cluster.envs[2].disk.exists(&format!("/kafka-logs/{CLEAN_SHUTDOWN}"));
+        assert_eq!(is_clean, was_clean, "{release}");
+    }
+}
+
+#[test]
 fn a_broker_whose_session_expires_keeps_running_and_registers_again() {
     for release in ERAS {
         let mut cluster = Cluster::of(release);

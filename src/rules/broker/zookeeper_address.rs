@@ -6,7 +6,8 @@ use crate::era::Release;
 rule! {
     /// When a broker looks up ZooKeeper's host name.
     ZooKeeperAddress("zookeeper-address", Storing) {
-        /// The broker keeps the address. It never finds a ZooKeeper that returns with another one.
+        /// The broker keeps the address. It never finds a ZooKeeper that returns with another one. A starting
+        /// broker exits at once if the lookup fails.
         Kept("kept", "before KAFKA-4041", [(Release::FIRST, Release::new(2, 0, 0))]),
         /// The broker looks the name up for each attempt to connect.
         LookedUp("looked-up", "KAFKA-4041", [(Release::new(2, 0, 0), Release::NEXT)]),

@@ -167,6 +167,7 @@ pub(crate) fn exit_in_words(reason: ExitReason) -> Option<(&'static str, &'stati
         ExitReason::InconsistentBrokerId => ("EXITS", "its log directory cannot be used"),
         ExitReason::EndpointTaken => ("EXITS", "another broker has registered its advertised address"),
         ExitReason::NoBootstrapServer => ("EXITS", "no host of bootstrap.servers can be resolved"),
+        ExitReason::NoZooKeeper => ("EXITS", "it could not connect to ZooKeeper when it started"),
         ExitReason::QuorumFailed => ("HALTS", "fatal error in its metadata log"),
         ExitReason::NotRegistered => {
             ("EXITS", "it could not register with a controller within initial.broker.registration.timeout.ms")

@@ -2,6 +2,7 @@
 //! Liveness properties are checked only in this phase. Safety properties are checked throughout the run.
 //!
 //! 1. All faults end. Held messages are released and paused processes resume. Links, disks and CPUs return to normal.
+//!    An outage of DNS runs out.
 //! 2. The brokers that are down are restarted. One random broker may be left out.
 //! 3. The cluster gets time to recover. Sessions expire, followers leave and rejoin the ISR, and producers get
 //!    responses or give up. TCP retransmits, cached addresses expire, and pending connection attempts end.
@@ -14,7 +15,7 @@ use super::shape::{METADATA_AGE, READER, REQUEST_TIMEOUT, Shape, node};
 use super::steps::{disk, heal_links, includes, restore_link_speed};
 use super::{groups, network, transactions};
 use crate::language::grammar::cluster::Cluster;
-use crate::language::grammar::step::{Fault as DiskFault, Step};
+use crate::language::grammar::step::{Fault as DiskFault, Step, bare_steps};
 use crate::language::grammar::words::{Role, Span};
 use kafka::time::Micros;
 
@@ -61,6 +62,7 @@ pub fn final_steps(draws: &Draws, cluster: &Cluster, shape: &Shape, steps: &[Ste
         last.push(Step::Resume(node.clone()));
     }
     last.push(Step::Resume(node(READER)));
+    last.extend(wait_for_dns(cluster, steps));
     // A restarted broker exits at startup if ZooKeeper still has the ephemeral znode of its previous session. So
     // restart the brokers a second time, after that session has expired.
     let restarted = core(draws, shape);
@@ -77,6 +79,14 @@ pub fn final_steps(draws: &Draws, cluster: &Cluster, shape: &Shape, steps: &[Ste
     let of_kafka = recovery_time(shape, has(|step| matches!(step, Step::Drop(_))));
     last.push(Step::RunFor(Span(network::aftermath(cluster, steps.iter(), elapsed) + of_kafka)));
     last
+}
+
+/// Returns the step that waits until the outages of DNS in `steps` have ended, and no process remembers them. No step
+/// ends an outage, and a broker that starts during one exits without ZooKeeper.
+fn wait_for_dns(cluster: &Cluster, steps: &[Step]) -> Option<Step> {
+    let span = |step: &Step| if let Step::DnsOutage(outage) = step { Some(outage.span.0) } else { None };
+    let longest = bare_steps(steps).into_iter().filter_map(span).max()?;
+    Some(Step::RunFor(Span(longest + cluster.network.addresses(&cluster.advertise).negative_cache)))
 }
 
 /// Returns the brokers to restart at the end of a generated scenario. Normally these are all brokers. If the cluster

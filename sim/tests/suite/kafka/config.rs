@@ -272,6 +272,7 @@ fn every_config_field_has_kafkas_default() {
             // `broker.id` is not compared with its default, because each broker has a different id.
             "broker.id",
             // These settings take their value from another setting when they are not set.
+            "zookeeper.connection.timeout.ms",
             "log.roll.ms",
             "log.roll.jitter.ms",
             "log.retention.ms",

@@ -37,3 +37,18 @@ fn a_roll_with_new_addresses_fails_only_with_a_client_that_never_resolves_again(
     hints::find_one("a client that keeps old addresses", 1..200, is_fixed)
         .expect("a plan reaches KAFKA-7755");
 }
+
+#[test]
+fn a_plan_waits_for_dns_before_it_restarts_its_brokers() {
+    let (question, mut outages) = (question("3.9"), 0);
+    for seed in 0..200 {
+        let steps = question.plan(seed).0.scenario.steps;
+        for step in &steps {
+            let Step::DnsOutage(outage) = step else { continue };
+            let waits = |steps: &[Step]| matches!(steps, [Step::Resume(_), Step::RunFor(wait), Step::Restart(_)] if wait.0 > outage.span.0);
+            assert!(steps.windows(3).any(waits), "seed {seed}");
+            outages += 1;
+        }
+    }
+    assert!(outages > 0);
+}

@@ -205,7 +205,7 @@ impl KRaftControl {
     /// Loads the logs, starts the Raft client, and schedules the registration.
     pub(in crate::broker) fn on_start(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         self.previous_epoch = clean_stop::read(&data.config.log_dirs.paths, &mut *env.disk);
-        if data.load(env) {
+        if data.load(env).is_some() {
             let mut draw = || u128::from(env.entropy.draw(Purpose::Identifier));
             let incarnation = IncarnationId(draw() << 64 | draw());
             self.lifecycle.start(incarnation, env.now, data.config.initial_broker_registration_timeout);

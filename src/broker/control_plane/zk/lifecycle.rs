@@ -6,7 +6,8 @@
 //!               ^______________|______________|  the session expired meanwhile
 //! ```
 //!
-//! 1. The broker opens its log directory and starts a ZooKeeper session.
+//! 1. The broker opens its log directory and starts a ZooKeeper session. It exits if it has none within
+//!    `zookeeper.connection.timeout.ms`. Up to 1.1, it exits at once if it cannot resolve ZooKeeper's name.
 //! 2. It creates the persistent paths that do not exist, and reads the configs of all topics.
 //! 3. It creates `/brokers/ids/<id>`, whose zxid is the broker epoch. The znode may still belong to a session from
 //!    before a restart. The broker then closes its resources and exits ([`super::shutdown`]). From 2.0 on, it also
@@ -21,19 +22,20 @@
 //! Left out:
 //!
 //! - The cluster id and generated broker ids.
-//! - `zookeeper.connection.timeout.ms`. The simulated broker waits forever.
 //! - The removal of an ephemeral node that ZooKeeper failed to delete (KAFKA-7165).
 
 use crate::broker::control_plane::zk::ZooKeeperControl;
+use crate::broker::control_plane::zk::connection_timeout::ConnectionTimeout;
 use crate::broker::control_plane::zk::topic_configs::{TopicConfigs, TopicRead};
 use crate::broker::data_plane::DataPlane;
 use crate::common::znode::{BROKER_IDS, PERSISTENT_PATHS, ZnodeData, broker_path};
 use crate::endpoint::{Address, Host};
-use crate::ids::{BrokerEpoch, BrokerId};
+use crate::ids::{BrokerEpoch, BrokerId, NodeId};
 use crate::messages::zookeeper::{Op, OpResult, ZkError};
-use crate::node::{Env, ExitReason};
-use crate::note::{BrokerNote, Decided, Note};
+use crate::node::{Effect, Env, ExitReason};
+use crate::note::{BrokerNote, ClientNote, Decided, Note};
 use crate::rules::broker::startup_order;
+use crate::time::Time;
 use crate::zookeeper::session::{Outcome, SessionEvent, SessionUser, Ticket};
 use std::sync::Arc;
 
@@ -45,6 +47,9 @@ pub struct Lifecycle {
     registering: Option<Registering>,
     epoch: BrokerEpoch,
     controller_started: bool,
+    connection_timeout: ConnectionTimeout,
+    /// Whether the previous process has shut down cleanly.
+    follows_clean_shutdown: bool,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -70,7 +75,20 @@ enum Registering {
 impl Lifecycle {
     /// Creates the lifecycle of a broker that has not started.
     pub(super) fn new() -> Lifecycle {
-        Lifecycle { phase: Phase::New, registering: None, epoch: BrokerEpoch(-1), controller_started: false }
+        Lifecycle {
+            phase: Phase::New,
+            registering: None,
+            epoch: BrokerEpoch(-1),
+            controller_started: false,
+            connection_timeout: ConnectionTimeout::STOPPED,
+            follows_clean_shutdown: false,
+        }
+    }
+
+    /// Returns when a broker that waits for its first session next checks the time, or [`Time::NEVER`].
+    #[inline]
+    pub(super) fn deadline(&self) -> Time {
+        self.connection_timeout.part_ends
     }
 
     /// Returns the broker epoch of the latest registration, or -1 before the first.
@@ -108,10 +126,34 @@ fn is_of_machine(host: Host) -> bool {
 impl ZooKeeperControl {
     /// Loads the logs and starts the ZooKeeper session.
     pub(in crate::broker) fn on_start(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
+        let host = env.hosts.configured(NodeId::ZOOKEEPER).controllers;
+        if env.hosts.resolve(host).is_empty()
+            && env.decide(data.era.rules.zookeeper_address, |rule| rule.is_kept())
+        {
+            env.note(|| Note::Client(ClientNote::LookupFailed { host }));
+            return env.push(Effect::Exit(ExitReason::NoZooKeeper));
+        }
         self.isr_writer.start(env.now);
-        if data.load(env) {
-            self.lifecycle.transition(Phase::Connecting);
-            self.session.start(env);
+        let Some(loaded) = data.load(env) else { return };
+        let timeout =
+            data.config.zookeeper_connection_timeout.unwrap_or(data.config.zookeeper_session_timeout);
+        self.lifecycle.connection_timeout = ConnectionTimeout::start(timeout, env.now);
+        self.lifecycle.follows_clean_shutdown = loaded.clean;
+        self.lifecycle.transition(Phase::Connecting);
+        self.session.start(env);
+    }
+
+    /// Ends the process if it has waited too long for its first session. Kafka has not opened the logs by then, so the
+    /// next start is clean only if this one was.
+    #[cold]
+    pub(super) fn wake_lifecycle(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
+        if !self.lifecycle.connection_timeout.end_part(env.now) || self.shutdown.is_some() {
+            return;
+        }
+        if self.lifecycle.follows_clean_shutdown {
+            self.abandon_startup(ExitReason::NoZooKeeper, data, env);
+        } else {
+            env.push(Effect::Exit(ExitReason::NoZooKeeper));
         }
     }
 
@@ -155,6 +197,7 @@ impl ZooKeeperControl {
 
     fn on_new_session(&mut self, data: &mut DataPlane, env: &mut Env<'_>) {
         if !self.lifecycle.is_running() {
+            self.lifecycle.connection_timeout = ConnectionTimeout::STOPPED;
             self.prepare(env);
             return;
         }

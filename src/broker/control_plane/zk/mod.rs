@@ -18,6 +18,7 @@
 //! | `producer_ids`      | allocation of producer id blocks                        |
 
 mod config_requests;
+mod connection_timeout;
 pub(in crate::broker) mod isr_writer;
 pub mod lifecycle;
 mod log_dir_events;
@@ -237,6 +238,9 @@ impl ZooKeeperControl {
             let events = self.session.on_wake(env);
             self.on_session_events(events, data, env);
         }
+        if self.lifecycle.deadline() <= now {
+            self.wake_lifecycle(data, env);
+        }
         if is_due(self.controller.deadline()) {
             Arc::make_mut(&mut self.controller).on_wake(&mut self.session, env);
         }
@@ -255,6 +259,7 @@ impl ZooKeeperControl {
     pub(in crate::broker) fn deadline(&self) -> Option<Time> {
         let or_never = |deadline: Option<Time>| deadline.unwrap_or(Time::NEVER);
         let earliest = or_never(self.session.deadline())
+            .min(self.lifecycle.deadline())
             .min(or_never(self.isr_writer.deadline()))
             .min(or_never(self.controller.deadline()))
             .min(or_never(self.to_controller.deadline()))

@@ -2,6 +2,7 @@
 //! depend on the step, and the heap limit.
 
 mod faults;
+mod first_connection;
 mod shutdowns;
 
 use serde_json::{Value, json};
