@@ -60,6 +60,7 @@ impl BootstrapConfig {
     /// a host that the cluster does not have, they are the names of the brokers in `by_default`.
     ///
     /// A connection is named after a node, so the name of all brokers gets the first one that has no entry of its own.
+    /// If each broker of the run has an entry, that name leads to no further address.
     pub fn endpoints(&self, brokers: &[(BrokerId, NodeId)], by_default: &[NodeId]) -> Vec<Endpoint> {
         let default = || by_default.iter().map(|node| Endpoint::from(*node));
         let Some(servers) = self.servers.as_deref().and_then(servers) else { return default().collect() };
@@ -73,12 +74,15 @@ impl BootstrapConfig {
             }
         }
         if servers.contains(&Server::AllBrokers) {
-            let others = Vec::from_iter(default().filter(|other| !endpoints.contains(other)));
-            if self.dns_lookup.as_deref() == Some("resolve_canonical_bootstrap_servers_only") {
-                endpoints.extend(others);
+            let is_free = |other: &Endpoint| !endpoints.contains(other);
+            let others = if self.dns_lookup.as_deref() == Some("resolve_canonical_bootstrap_servers_only") {
+                Vec::from_iter(default().filter(is_free))
             } else {
-                endpoints.extend(others.first().map(|first| Endpoint { host: Host::AllBrokers, ..*first }));
-            }
+                let free =
+                    default().chain(brokers.iter().map(|(_, node)| Endpoint::from(*node))).find(is_free);
+                Vec::from_iter(free.map(|free| Endpoint { host: Host::AllBrokers, ..free }))
+            };
+            endpoints.extend(others);
         }
         endpoints
     }
@@ -92,12 +96,14 @@ mod tests {
 
     #[test]
     fn bootstrap_servers_name_brokers_or_mean_all_of_them() {
-        let brokers = [0, 1, 2].map(|id| (BrokerId(id), NodeId(id as u16 + 1)));
+        // broker-3 is added during the run.
+        let brokers = [0, 1, 2, 3].map(|id| (BrokerId(id), NodeId(id as u16 + 1)));
         let all = "node-1 node-2 node-3";
         for (servers, lookup, expected) in [
             ("broker-2:9092, broker-0,broker-2", "use_all_dns_ips", "node-3 node-1"),
             ("brokers", "use_all_dns_ips", "brokers"),
             ("brokers:9092,broker-0", "use_all_dns_ips", "node-1 brokers"),
+            ("brokers,broker-0,broker-1,broker-2", "use_all_dns_ips", "node-1 node-2 node-3 brokers"),
             ("brokers", "resolve_canonical_bootstrap_servers_only", all),
             ("broker-0,kafka.example:9092", "use_all_dns_ips", all),
             ("broker-7", "use_all_dns_ips", all),
@@ -105,7 +111,7 @@ mod tests {
             let given = [("bootstrap.servers", servers), ("client.dns.lookup", lookup)];
             let given = given.map(|(name, value)| (name.to_owned(), value.to_owned()));
             let config = ProducerConfig::new(&Era::parse("4.4").unwrap(), &given).unwrap();
-            let endpoints = config.bootstrap.endpoints(&brokers, &brokers.map(|(_, node)| node));
+            let endpoints = config.bootstrap.endpoints(&brokers, &brokers.map(|(_, node)| node)[..3]);
             let hosts = Vec::from_iter(endpoints.iter().map(|endpoint| endpoint.host.to_string()));
             assert_eq!(hosts.join(" "), expected, "{servers}");
         }
