@@ -7,8 +7,8 @@ use super::partitioner::PartitionerClass;
 use super::prefixed::overridden_for_listener;
 use super::security::AUTHORIZERS;
 use super::unmodelled::{
-    DISTANT_LIMITS, HARMLESS, LIMITS, MESSAGE_FORMAT, ONLY_DEFAULT, PLUGINS, PREVIEWS, PROTOCOL_VERSION,
-    REFUSED, TIERED_STORAGE,
+    DISTANT_LIMITS, HARMLESS, MESSAGE_FORMAT, ONLY_DEFAULT, PLUGINS, PREVIEWS, PROTOCOL_VERSION, REFUSED,
+    TIERED_STORAGE,
 };
 use super::values::Values;
 use super::{
@@ -19,6 +19,8 @@ use crate::era::{Era, Release, ReleaseRange};
 
 /// The releases that ignore the configured message format, unless their inter-broker protocol is older (KIP-724).
 const IGNORES_MESSAGE_FORMAT: &[ReleaseRange] = &[(Release::new(3, 0, 0), Release::NEXT)];
+/// The releases in which a listener can have its own `num.network.threads` (KIP-788).
+const HAS_THREADS_PER_LISTENER: &[ReleaseRange] = &[(Release::new(3, 2, 0), Release::NEXT)];
 /// The versions that stand for the message formats v1 and v2.
 const MESSAGE_FORMATS: [ReleaseRange; 2] =
     [(Release::new_0(10, 0, 0), Release::new_0(11, 0, 0)), (Release::new_0(11, 0, 0), Release::NEXT)];
@@ -69,16 +71,25 @@ pub fn class_of(kind: ConfigKind, era: &Era, name: &str, value: &str) -> Option<
     if is_modelled(kind, name) {
         return Some(of_unmodelled_value(kind, era, name, value).unwrap_or(SettingClass::Modelled));
     }
-    if overridden_for_listener(name).is_some_and(|it| ThreadConfig::CONNECTION_LIMITS.contains(&it)) {
+    if overridden_for_listener(name).is_some_and(|it| matters_for_one_listener(it, era.release)) {
         return Some(refused(
-            LIMITS.reason,
-            "set the limit for the whole broker, without the listener's prefix",
+            "Trial has one value for all listeners of a broker",
+            "set it for the whole broker, without the listener's prefix",
         ));
     }
     Some(match HARMLESS.iter().find(|group| group.has(kind, name)) {
         Some(group) => SettingClass::Harmless { reason: group.reason },
         None => of_unlisted(kind, era, name, value),
     })
+}
+
+/// Returns whether Kafka reads a setting for each listener, and its value there can change an outcome.
+fn matters_for_one_listener(name: &str, release: Release) -> bool {
+    match name {
+        "num.network.threads" => release.is_in(HAS_THREADS_PER_LISTENER),
+        "connections.max.reauth.ms" => true,
+        _ => ThreadConfig::CONNECTION_LIMITS.contains(&name),
+    }
 }
 
 /// Returns why Trial refuses a setting that an admin request gives to a topic or a broker, if it does.
@@ -215,6 +226,10 @@ mod tests {
             (Broker, "4.4", "ssl.client.auth=required", "modelled"),
             (Broker, "4.4", "listener.name.inner.ssl.client.auth=required", "harmless"),
             (Broker, "4.4", "listener.name.inner.max.connections=5", "refused"),
+            (Broker, "3.1", "listener.name.inner.num.network.threads=8", "harmless"),
+            (Broker, "3.2", "listener.name.inner.num.network.threads=8", "refused"),
+            (Broker, "4.4", "listener.name.inner.num.io.threads=8", "harmless"),
+            (Broker, "4.4", "listener.name.inner.plain.connections.max.reauth.ms=1000", "refused"),
             (Broker, "4.4", "socket.request.max.bytes=204857600", "harmless"),
             (Broker, "4.4", "socket.request.max.bytes=1000", "refused"),
             (Broker, "4.4", "log.cleaner.io.max.bytes.per.second=1.7976931348623157e308", "harmless"),

@@ -37,12 +37,16 @@ pub const HARMLESS: &[SettingGroup] = &[
             "early.start.listeners",
             "host.name",
             "inter.broker.listener.name",
-            "listener.name.",
             "listener.security.protocol.map",
             "listeners",
             "port",
             "zookeeper.connect",
         ],
+    },
+    SettingGroup {
+        reason: "they configure TLS or logins, or Kafka ignores them; a listener's own connection limits, \
+            `num.network.threads` and `connections.max.reauth.ms` are refused",
+        names: &["listener.name."],
     },
     SettingGroup {
         reason: "the scenario gives each node its id and its roles",
@@ -185,7 +189,7 @@ pub(super) const PROTOCOL_VERSION: SettingGroup = SettingGroup {
     names: &["inter.broker.protocol.version"],
 };
 
-pub(super) const LIMITS: SettingGroup = SettingGroup {
+const LIMITS: SettingGroup = SettingGroup {
     reason: "Trial does not enforce this limit",
     names: &[
         "alter.log.dirs.replication.quota.window.",
