@@ -145,17 +145,17 @@ impl RaftClient {
         if let Err(error) = self.validate_epoch(request.epoch, RaftCheck::VoteInOldEpoch) {
             return answer(self, Some(error), false);
         }
-        // Reject a Vote request that is addressed to a different directory id. This happens if this node's disk was
-        // reformatted, which gives the node a new directory id.
+        // Move to the request's epoch if it is newer, even if the request is only a pre-vote or is for another voter.
+        if RaftCheck::VoteInNewerEpoch.decides(request.epoch > self.election.epoch) {
+            self.become_unattached(request.epoch, env);
+        }
+        // Reject a Vote request that is addressed to a different voter or directory id. This happens if this node has
+        // taken that voter's address, or if its disk was reformatted. The candidate keeps the connection.
         if self.is_other(request.voter_id)
             || RaftCheck::VoteForOtherDirectory
                 .decides(request.voter.is_some_and(|wanted| !self.directory.is_meant_by(wanted)))
         {
             return answer(self, Some(ErrorCode::INVALID_VOTER_KEY), false);
-        }
-        // Move to the request's epoch if it is newer than this node's, even if the request is only a pre-vote.
-        if RaftCheck::VoteInNewerEpoch.decides(request.epoch > self.election.epoch) {
-            self.become_unattached(request.epoch, env);
         }
         let is_log_up_to_date = self.log().is_some_and(|log| request.log_end >= log.end());
         let granted = self.can_grant_vote(request.candidate, is_log_up_to_date, pre_vote);
@@ -198,7 +198,13 @@ impl RaftClient {
         env: &mut Env<'_>,
     ) -> Result<(), ErrorCode> {
         self.validate_epoch(epoch, RaftCheck::LeaderOfOldEpoch)?;
-        self.maybe_transition(Some(leader), epoch, env);
+        // A node at another voter's former address can get its own request, which is wrong once it has resigned.
+        if RaftCheck::InconsistentLeader.decides(leader == self.own && !matches!(self.role, Role::Leader(_)))
+        {
+            self.fail(RaftFailure::InconsistentLeader);
+        } else {
+            self.maybe_transition(Some(leader), epoch, env);
+        }
         Ok(())
     }
 

@@ -11,9 +11,11 @@ use crate::error::ErrorCode;
 use crate::ids::{BrokerId, DirectoryId, LeaderEpoch, NodeId};
 use crate::log::log_manager::LOG_DIRECTORY;
 use crate::log::records::CONTROL;
-use crate::messages::Request;
 use crate::messages::add_raft_voter::AddRaftVoterRequest;
+use crate::messages::end_quorum_epoch::EndQuorumEpochRequest;
 use crate::messages::remove_raft_voter::RemoveRaftVoterRequest;
+use crate::messages::vote::VoteRequest;
+use crate::messages::{Request, Response};
 use crate::node::{Channel, Effect, Env, ExitReason, Input, Node};
 use crate::testing::network::Network;
 use crate::time::{Micros, Time};
@@ -460,6 +462,38 @@ fn a_voter_with_a_reformatted_disk_cannot_vote() {
         assert_eq!(quorum.add(wiped), None, "{release}");
         assert!(quorum.member(wiped).raft.is_voter(), "{release}");
     }
+}
+
+#[test]
+fn a_vote_request_for_another_voter_is_refused_in_its_epoch() {
+    let mut quorum = Quorum::new("3.9", 3, 0);
+    quorum.network.run(5_000);
+    let epoch = LeaderEpoch(quorum.epoch(1) + 1);
+    let request = VoteRequest {
+        candidate: BrokerId(2),
+        epoch,
+        log_end: OffsetAndEpoch::default(),
+        voter_id: Some(BrokerId(3)),
+        voter: None,
+        candidate_directory: None,
+        pre_vote: None,
+    };
+    quorum.network.ask(1, 1, request.into());
+    let Some(Response::Vote(response)) = quorum.network.replies.pop() else { panic!("no Vote response") };
+    assert_eq!((response.error, response.epoch), (Some(ErrorCode::INVALID_VOTER_KEY), epoch));
+}
+
+#[test]
+fn a_former_leader_fails_if_it_gets_its_own_resignation() {
+    let mut quorum = Quorum::new("4.4", 3, 0);
+    quorum.network.run(5_000);
+    let node = quorum.leader().expect("elected");
+    let (leader, epoch) = (BrokerId(node as i32), LeaderEpoch(quorum.epoch(node)));
+    quorum.network.kill(node);
+    quorum.start(node);
+    let request = EndQuorumEpochRequest { leader, epoch, preferred_successors: Vec::new() };
+    quorum.network.ask(node, 0, request.into());
+    assert_eq!(quorum.member(node).failed, Some(RaftFailure::InconsistentLeader));
 }
 
 #[test]
