@@ -29,6 +29,8 @@ pub const LOOPBACK_LATENCY: Micros = Micros(30);
 pub struct Links {
     nodes: usize,
     shapes: Arc<Vec<Shape>>,
+    /// The number of `shapes` that have a cut.
+    cuts: usize,
     /// The send queue of each link. Empty while no link has a bandwidth limit.
     queues: Vec<Queue>,
     /// The network links that are monitored for traffic and are still unused. The monitoring detects injected network
@@ -96,7 +98,7 @@ impl Links {
             Shape { latency: LOOPBACK_LATENCY, jitter: Micros::ZERO, bytes_per_second: None, ..between };
         let shape = |index: usize| if index / nodes == index % nodes { loopback } else { between };
         let shapes = Arc::new((0..nodes * nodes).map(shape).collect());
-        let mut links = Links { nodes, shapes, queues: Vec::new(), watched: Vec::new() };
+        let mut links = Links { nodes, shapes, cuts: 0, queues: Vec::new(), watched: Vec::new() };
         links.allocate_queues();
         links
     }
@@ -268,8 +270,9 @@ impl Links {
     }
 
     /// Returns whether any link is cut.
+    #[inline]
     pub fn any_cut(&self) -> bool {
-        self.shapes.iter().any(|shape| shape.cut.is_some())
+        self.cuts > 0
     }
 
     /// Cuts one direction of a link, or both.
@@ -277,7 +280,7 @@ impl Links {
         if from == to {
             return;
         }
-        self.shape_mut(from, to).cut = Some(cut);
+        self.set_cut(from, to, Some(cut));
         // The newer cut decides what the opposite direction does.
         if let Some(opposite) = self.shape_mut(to, from).cut.as_mut().filter(|_| cut.is_both_ways) {
             opposite.kind = cut.kind;
@@ -287,11 +290,15 @@ impl Links {
     /// Restores one direction of a network link that was cut. Also restores the opposite direction if both were cut
     /// together.
     pub fn heal(&mut self, from: NodeId, to: NodeId) {
-        self.shape_mut(from, to).cut = None;
-        let back = self.shape_mut(to, from);
-        if back.cut.is_some_and(|cut| cut.is_both_ways) {
-            back.cut = None;
+        self.set_cut(from, to, None);
+        if self.shapes[self.index(to, from)].cut.is_some_and(|cut| cut.is_both_ways) {
+            self.set_cut(to, from, None);
         }
+    }
+
+    fn set_cut(&mut self, from: NodeId, to: NodeId, cut: Option<Cut>) {
+        let former = std::mem::replace(&mut self.shape_mut(from, to).cut, cut);
+        self.cuts = self.cuts + usize::from(cut.is_some()) - usize::from(former.is_some());
     }
 
     /// Sets the parameters of one direction of a link. A parameter that is `None` is left unchanged.
@@ -334,6 +341,9 @@ impl Links {
         for other in (0..node.0).map(NodeId) {
             *self.shape_mut(node, other) = self.shapes[self.index(like, other)];
             *self.shape_mut(other, node) = self.shapes[self.index(other, like)];
+        }
+        if self.any_cut() {
+            self.cuts = self.shapes.iter().filter(|shape| shape.cut.is_some()).count();
         }
         let own = |end: NodeId| if end == like { node } else { end };
         let of_like = self.watched.iter().filter(|(_, from, to)| [*from, *to].contains(&like));
