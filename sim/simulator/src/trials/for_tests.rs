@@ -10,13 +10,12 @@ use super::random_faults::builder::{About, FaultBuilder};
 use super::random_faults::fault::{Fault, Stop};
 use super::random_faults::table::FaultKind;
 use super::shape::{Shape, broker, is_internal, millis, node};
-use super::steps::slow_link;
 use super::workload::Planned;
 use crate::language::check::names::{Client, ClientKind};
 use crate::language::grammar::cluster::{Cluster, TopicSpec};
 use crate::language::grammar::network::{Answer, HostWord, Listeners};
-use crate::language::grammar::step::{DnsOutage, NewAddress, SlowLink, Step};
-use crate::language::grammar::words::{Role, Share, Span};
+use crate::language::grammar::step::{DnsOutage, NewAddress, Step};
+use crate::language::grammar::words::{Role, Span};
 use crate::runner::driven::{DrivenView, READER};
 use kafka::era::Era;
 use kafka::time::Micros;
@@ -145,9 +144,7 @@ fn packet_loss(shape: &Shape, random: &Random) -> Vec<Planned> {
     let clients =
         shape.producers.iter().map(|(name, _)| name).chain(shape.members.iter().map(|(name, _)| name));
     others.extend(clients.map(|name| node(name)));
-    let link = SlowLink { latency: None, ..slow_link(vec![broker], others, 0, None) };
-    let losing = |per_million| Step::SlowLink(SlowLink { loss: Some(Share(per_million)), ..link.clone() });
-    Fault::new(losing(random.of(&[10_000, 100_000, 300_000])), losing(0))
+    Fault::lose_packets(vec![broker], others, false, random.of(&[10_000, 100_000, 300_000]))
         .between(Micros::ZERO, shape.outage(random))
 }
 

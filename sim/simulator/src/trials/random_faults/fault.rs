@@ -4,10 +4,10 @@ use crate::language::grammar::step::{
     Between, Cut, Delay, Fault as DiskFault, LogDirFault, Messages, PartitionsOf, PowerOff, SkewClock,
     SlowCpu, SlowLink, Step, SurvivesWord,
 };
-use crate::language::grammar::words::{Many, Partition, Role, Span};
+use crate::language::grammar::words::{Many, Partition, Role, Share, Span};
 use crate::trials::budget::Budget;
 use crate::trials::shape::{broker_role, millis};
-use crate::trials::steps::{by, disk, heal_links, log_dir, processing};
+use crate::trials::steps::{by, disk, heal_links, log_dir, processing, slow_link};
 use crate::trials::workload::Planned;
 use kafka::time::Micros;
 
@@ -143,6 +143,13 @@ impl Fault {
         let restored =
             SlowLink { latency: Some(normal), jitter: link.jitter.map(|_| normal), ..link.clone() };
         Fault::new(Step::SlowLink(link), Step::SlowLink(restored))
+    }
+
+    /// Makes links lose this many of a million packets.
+    pub fn lose_packets(from: Vec<Role>, to: Vec<Role>, one_way: bool, per_million: u32) -> Fault {
+        let link = SlowLink { latency: None, one_way, ..slow_link(from, to, 0, None) };
+        let with_loss = |loss| Step::SlowLink(SlowLink { loss: Some(Share(loss)), ..link.clone() });
+        Fault::new(with_loss(per_million), with_loss(0))
     }
 
     pub fn reset(one: &Role, other: &Role) -> Fault {

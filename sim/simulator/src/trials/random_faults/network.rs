@@ -2,8 +2,8 @@
 
 use super::builder::FaultBuilder;
 use super::fault::Fault;
-use crate::language::grammar::step::{Cut, ListenerWord, Messages, SlowLink, Step};
-use crate::language::grammar::words::{Many, Role, Share};
+use crate::language::grammar::step::{Cut, ListenerWord, Messages, Step};
+use crate::language::grammar::words::{Many, Role};
 use crate::trials::shape::{READER, broker_role, control_plane, node};
 use crate::trials::steps::{heal_links, slow_link};
 
@@ -151,10 +151,8 @@ pub(super) fn lose_packets(fault: &mut FaultBuilder<'_>) {
     let random = fault.random;
     let (broker, other) = fault.pair();
     let others = random.of(&[vec![other], vec![control_plane()], clients(fault)]);
-    let link =
-        SlowLink { latency: None, one_way: random.one_in(3), ..slow_link(vec![broker], others, 0, None) };
-    let with_loss = |per_million| Step::SlowLink(SlowLink { loss: Some(Share(per_million)), ..link.clone() });
-    fault.inject(Fault::new(with_loss(random.of(&[20_000, 200_000, 500_000])), with_loss(0)), fault.lasts());
+    let (one_way, per_million) = (random.one_in(3), random.of(&[20_000, 200_000, 500_000]));
+    fault.inject(Fault::lose_packets(vec![broker], others, one_way, per_million), fault.lasts());
 }
 
 /// Blocks the new and the open connections to one listener, while those in the opposite direction work.
