@@ -270,6 +270,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "blocked-listener",
             "silent-bootstrap-address",
             "pods-with-new-addresses",
+            "client-without-rebootstrap",
             "replaced-addresses-refuse",
             "replaced-addresses-are-silent",
             "address-of-another-broker",
