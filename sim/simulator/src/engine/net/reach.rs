@@ -5,7 +5,7 @@
 use super::Network;
 use super::connection::{AcceptorEnd, Connection};
 use crate::engine::packet::Direction;
-use kafka::endpoint::{Address, Host, Listener};
+use kafka::endpoint::{Address, Listener};
 use kafka::ids::NodeId;
 use kafka::time::Time;
 
@@ -45,17 +45,18 @@ impl Network {
         }
         let address = self.addresses.dns.peek(from, self.addresses.known_hosts(to).on(listener), now);
         let receiver = address.and_then(|address| self.addresses.receiver(from, address, listener, now));
-        (receiver != Some(to)).then(|| self.why_not_at(address, (from, to), now))
+        (receiver != Some(to)).then(|| self.why_not_at(address, (from, to), listener, now))
     }
 
     /// Returns why a connection, or an attempt to open it, does not reach the node that its opener wants.
     pub fn obstacle_on(&self, connection: &Connection, now: Time) -> Option<Obstacle> {
         let (from, to) = (connection.opener, connection.wanted);
+        let listener = self.addresses.listener_of(connection.channel);
         if connection.reaches() == Some(to) {
-            return self.cut_between(from, to, self.addresses.listener_of(connection.channel));
+            return self.cut_between(from, to, listener);
         }
         let is_left = connection.reaches().is_none() && connection.acceptor_end != AcceptorEnd::NotYet;
-        Some(match self.why_not_at(connection.address, (from, to), now) {
+        Some(match self.why_not_at(connection.address, (from, to), listener, now) {
             // The node has returned to the address, but this connection ended at one of its former machines.
             Obstacle::NotReady if is_left => Obstacle::Vacant,
             Obstacle::NotReady if connection.reaches().is_some() => Obstacle::OtherNode(connection.acceptor),
@@ -74,7 +75,7 @@ impl Network {
     ) -> Option<Obstacle> {
         let address = *self.last_attempts.get(&(from, to, listener))?;
         let receiver = address.and_then(|address| self.addresses.receiver(from, address, listener, now));
-        (receiver != Some(to)).then(|| self.why_not_at(address, (from, to), now))
+        (receiver != Some(to)).then(|| self.why_not_at(address, (from, to), listener, now))
     }
 
     /// Returns false if no node has an obstacle on its way to any other. That is cheap to tell in a healthy run.
@@ -95,12 +96,20 @@ impl Network {
     }
 
     /// Returns why `from` does not find `to` at an address, which is `None` after a failed lookup.
-    fn why_not_at(&self, address: Option<Address>, (from, to): (NodeId, NodeId), now: Time) -> Obstacle {
+    fn why_not_at(
+        &self,
+        address: Option<Address>,
+        (from, to): (NodeId, NodeId),
+        listener: Listener,
+        now: Time,
+    ) -> Obstacle {
         let Some(address) = address else { return Obstacle::DnsOutage };
+        // An advertised address needs no lookup, even if the cache still has it from a bootstrap server's name.
+        let host = self.addresses.known_hosts(to).on(listener);
         match self.addresses.owner(from, address) {
             Some(owner) if owner == to => Obstacle::NotReady,
             _ if address == Address::Loopback => Obstacle::WrongHost,
-            answers if self.addresses.dns.is_stale(from, Host::Name(to), address, now) => {
+            answers if self.addresses.dns.is_stale(from, host, address, now) => {
                 Obstacle::StaleCache { answers }
             }
             Some(other) => Obstacle::OtherNode(other),
