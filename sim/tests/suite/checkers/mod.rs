@@ -3,6 +3,7 @@
 pub mod checker_worlds;
 pub mod false_alarms;
 pub mod final_state;
+pub mod lasting_faults;
 pub mod moved_brokers;
 pub mod planted;
 pub mod reused_offsets;

@@ -7,10 +7,12 @@
 //! - KAFKA-12686, in Kafka 2.7 and 2.8.
 
 use super::excuse::excuse;
+use super::metadata_arrives::lacks_majority;
 use crate::base::nodes::Nodes;
 use crate::checkers::findings::{Context, Property, PropertyIndex, Subject, exceptions, report};
 use crate::history::observation::committed_log::{CommittedLog, Seen};
 use crate::history::observation::history::History;
+use kafka::ids::BrokerId;
 
 pub(crate) const INFO: Property = Property {
     name: "isr-refills",
@@ -23,22 +25,26 @@ pub(crate) const INFO: Property = Property {
 
 exceptions! {
     /// The topic is being deleted, or no replica may be elected: every member of the ISR is down, and no running
-    /// replica allows an unclean election.
+    /// replica allows an unclean election. With KRaft, no ISR changes while no majority of the voters is running.
     Unavailable,
+    /// An operator has removed the registration of a running broker, which registers again only after a restart.
+    Unregistered,
     /// A replication throttle is holding back this very replica.
     Throttled,
 }
 
 pub fn finish(history: &History, context: &mut Context<'_>) {
     let nodes = context.nodes;
+    let lacks_quorum = lacks_majority(nodes);
     for committed_log in history.committed_logs() {
         let partition = committed_log.partition;
         let mut outside = missing(committed_log, nodes);
         outside.retain(|seen| {
             !context.excuses(Exception::Throttled, nodes.is_throttled(partition, seen.broker, context.at))
+                && !context.excuses(Exception::Unregistered, is_unregistered(seen.broker, nodes))
         });
         if outside.is_empty()
-            || context.excuses(Exception::Unavailable, excuse(committed_log, nodes).is_some())
+            || context.excuses(Exception::Unavailable, lacks_quorum || excuse(committed_log, nodes).is_some())
         {
             continue;
         }
@@ -48,6 +54,13 @@ pub fn finish(history: &History, context: &mut Context<'_>) {
         report!(context, &INFO, { partition, node: outside[0].node, ..Subject { peers, ..Subject::cluster() } },
             "{partition}: {node}{others} {verb} running, but never rejoined the ISR.");
     }
+}
+
+/// Returns whether the active KRaft controller has no registration of a broker. A starting broker that cannot register
+/// exits, so a running one has had one.
+fn is_unregistered(broker: BrokerId, nodes: &Nodes) -> bool {
+    let active = nodes.active_controller().and_then(|(node, _)| nodes.quorum_controller(node));
+    active.is_some_and(|(controller, _)| !controller.committed().brokers.contains_key(&broker))
 }
 
 /// Returns the assigned replicas that are running but not in the ISR.

@@ -22,7 +22,7 @@ exceptions! {
 }
 
 pub(crate) fn finish(history: &History, context: &mut Context<'_>) {
-    let lacks_quorum = !context.nodes.has_zookeeper() && lacks_majority(context.nodes);
+    let lacks_quorum = lacks_majority(context.nodes);
     for committed_log in history.committed_logs() {
         let partition = committed_log.partition;
         let Some(state) = &committed_log.state else { continue };

@@ -71,8 +71,11 @@ pub(crate) fn finish(context: &mut Context<'_>) {
 }
 
 /// Returns whether at most half of the voters are running. The running controller with the most recent log decides who
-/// the voters are.
+/// the voters are. A cluster with ZooKeeper lacks none.
 pub(super) fn lacks_majority(nodes: &Nodes) -> bool {
+    if nodes.has_zookeeper() {
+        return false;
+    }
     let running = |node| {
         let (_, raft) = nodes.quorum_controller(node).filter(|_| nodes.slot(node).status == Status::Up)?;
         Some(raft)

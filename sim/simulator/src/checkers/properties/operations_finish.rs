@@ -5,6 +5,7 @@ use crate::base::nodes::Nodes;
 use crate::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
 use crate::history::observation::committed_log::CommittedLog;
 use crate::history::observation::history::History;
+use crate::history::observation::present::leader_view;
 use kafka::broker::Broker;
 use kafka::coordinator::is_internal;
 use kafka::ids::{NodeId, TopicPartition};
@@ -87,7 +88,7 @@ fn check_coordinator(committed_log: &CommittedLog, history: &History, context: &
         return;
     }
     let Some(coordinator) = broker.transactions() else { return };
-    let takes_markers = |of: &TopicPartition| history.get(*of).is_none_or(|log| can_write(log, nodes));
+    let takes_markers = |of: &TopicPartition| history.get(*of).is_none_or(|log| takes_marker(log, nodes));
     for (id, metadata) in
         coordinator.transactions().filter(|(id, _)| coordinator.partition_of(id) == partition)
     {
@@ -101,6 +102,13 @@ fn check_coordinator(committed_log: &CommittedLog, history: &History, context: &
                 state = state.name());
         }
     }
+}
+
+/// Returns whether a partition can be written, and its `max.message.bytes` allows a marker.
+fn takes_marker(committed_log: &CommittedLog, nodes: &Nodes) -> bool {
+    const MARKER_BYTES: u64 = 78;
+    let limit = leader_view(committed_log, nodes).map(|(_, view)| view.log.config().max_message_bytes);
+    can_write(committed_log, nodes) && limit.is_some_and(|limit| limit >= MARKER_BYTES)
 }
 
 /// Returns whether a coordinator has only just made a change, as it does if a producer is still at work. The newest

@@ -1,6 +1,7 @@
 //! `sends-are-answered`: once the cluster is stable, every `send()` call has been acknowledged or has failed.
 
 use super::excuse::{coordinators_can_write, is_below_minimum, knows_nobody};
+use super::metadata_arrives::lacks_majority;
 use super::writes_succeed;
 use crate::base::nodes::{Nodes, Process, Status};
 use crate::checkers::findings::{Context, Property, PropertyIndex, exceptions, report};
@@ -34,6 +35,8 @@ exceptions! {
     /// The call, or an earlier one of its producer, waits for the metadata of a deleted topic. Each such call may
     /// block for `max.block.ms`.
     DeletedTopic,
+    /// No majority of the KRaft voters is running, so no leader is elected and no producer id is allocated.
+    NoMajority,
 }
 
 /// Returns whether the application of a producer is in a `send()` call that has not outlasted `max.block.ms`.
@@ -84,6 +87,7 @@ pub(crate) fn finish(history: &History, context: &mut Context<'_>) {
             )
             || context.excuses(Exception::NoKnownBroker, knows_nobody(send.producer, nodes))
             || context.excuses(Exception::Unwritable, is_unwritable())
+            || context.excuses(Exception::NoMajority, lacks_majority(nodes))
         {
             continue;
         }
