@@ -32,7 +32,7 @@ fn a_broker_that_is_cut_off_exits_after_the_timeout() {
 
 #[test]
 fn neither_a_slow_load_nor_a_pause_counts() {
-    let slow_logs = json!({ "machines": { "costs": { "segment": "20s" } } });
+    let slow_logs = json!({ "machines": { "costs": { "segment": "10s" } } });
     let is_back =
         json!({ "run_until": { "session_of": { "node": "broker-1", "is": "there" }, "within": "30s" } });
     let loads = json!([{ "restart": "broker-1" }, is_back]);
