@@ -458,6 +458,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "fenced-epoch-expires",
             "stuck-in-prepare-commit",
             "completion-is-refused",
+            "restart-forgets-unreplicated-marker",
             "marker-deleted-before-truncation",
             "offset-without-leader-epoch",
             "offsets-of-a-deleted-topic",

@@ -21,6 +21,7 @@ use crate::broker::replica::partition::Partition;
 use crate::broker::replica::replica_manager::{ReplicaManager, TimerKey};
 use crate::collections::SortedMap;
 use crate::error::ErrorCode;
+use crate::flaw;
 use crate::ids::{Offset, TopicPartition};
 use crate::log::CopyError;
 use crate::log::partition_log::{LogError, PartitionLog};
@@ -28,6 +29,7 @@ use crate::messages::alter_replica_log_dirs::{AlterReplicaLogDirsRequest, AlterR
 use crate::node::{Env, ReplyTo};
 use crate::note::{Note, ReplicaNote};
 use crate::safety::LogCheck;
+use crate::subject::Subject;
 use crate::time::{Micros, Time};
 use std::sync::Arc;
 
@@ -319,6 +321,12 @@ impl ReplicaManager {
         match self.partition_mut(tp) {
             Some(replica) => {
                 let previous = std::mem::replace(&mut replica.log, moving.future);
+                let stable = |log: &PartitionLog| log.last_stable_offset(replica.high_watermark);
+                if stable(&replica.log) < stable(&previous)
+                    && replica.log.open_transactions().eq(previous.open_transactions())
+                {
+                    flaw::mark("forgotten-marker", Subject::of(tp));
+                }
                 self.delete_log(&previous, env);
                 self.checkpoint_after_deletion(env);
             }

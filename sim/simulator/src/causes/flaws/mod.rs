@@ -78,6 +78,7 @@ mod producers {
 mod transactions {
     pub mod batch_fails_in_commit;
     pub mod deleted_marker;
+    pub mod forgotten_marker;
     pub mod last_epoch;
     pub mod late_end;
     pub mod late_marker;
@@ -199,6 +200,7 @@ flaws! {
     quorum::removed_leader,
     transactions::last_epoch,
     replication::wrong_broker,
+    transactions::forgotten_marker,
 }
 
 impl Known {
