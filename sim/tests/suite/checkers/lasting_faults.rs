@@ -27,19 +27,23 @@ fn a_replica_may_stay_outside_the_isr_without_a_quorum_or_a_registration() {
     let isr_after = |steps| after("isr-refills", &json!({}), steps);
     let hold = json!({ "hold": { "api": "Fetch", "from": "broker-1", "to": "broker-0" } });
     let shrinks = json!({ "run_until": { "isr": { "of": "t-0", "is": ["broker-0"] } } });
-    assert_eq!(isr_after(json!([hold, shrinks])), ["isr-refills"]);
-    assert_eq!(isr_after(json!([hold, shrinks, { "kill": "controller" }, { "release": "all" }])), [""; 0]);
+    assert_eq!(isr_after(json!([hold, produce(), shrinks])), ["isr-refills"]);
+    assert_eq!(
+        isr_after(json!([hold, produce(), shrinks, { "kill": "controller" }, { "release": "all" }])),
+        [""; 0]
+    );
     assert_eq!(isr_after(json!([{ "unregister_broker": "broker-1" }])), [""; 0]);
 }
 
 #[test]
 fn a_send_may_wait_for_a_producer_id_without_a_quorum() {
     let producer = json!({ "delivery.timeout.ms": 2_000, "request.timeout.ms": 500, "linger.ms": 0 });
-    let sends_after = |fault| {
-        let steps = json!([{ "kill": "producer-1" }, fault, { "restart": "producer-1" }, produce()]);
+    let hold = json!({ "hold": { "api": "InitProducerId" } });
+    let sends_after = |last| {
+        let steps = json!([{ "kill": "producer-1" }, hold, { "restart": "producer-1" }, produce(), last]);
         after("sends-are-answered", &producer, steps)
     };
-    assert_eq!(sends_after(json!({ "hold": { "api": "AllocateProducerIds" } })), ["sends-are-answered"]);
+    assert_eq!(sends_after(json!({ "kill": "broker-1" })), ["sends-are-answered"]);
     assert_eq!(sends_after(json!({ "kill": "controller" })), [""; 0]);
 }
 

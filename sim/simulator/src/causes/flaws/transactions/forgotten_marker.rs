@@ -14,7 +14,8 @@ pub const FLAW: Known = Known {
     evidence: Evidence::marked(
         &[Part::Partition],
         "At {millis} ms {node} replaced its log by a copy that knew of a marker above the high watermark.",
-    ),
+    )
+    .explaining(&["stable-offset-monotone"]),
     without: without_moves,
 };
 
