@@ -88,3 +88,23 @@ fn a_deleted_batch_may_be_committed_again_by_a_leader_that_never_had_it() {
     let retry = r#"{ "run_until": { "acked": "new", "within": "100s" } }"#;
     assert_eq!(outcome("4.4", &[unanswered, CUT, ELECT, HEAL, retry, CLEAN_ELECTION]), (false, Vec::new()));
 }
+
+/// broker-0 has truncated m1 at offset 0. It acknowledges m2 with that offset, after retention has removed m2.
+#[test]
+fn a_duplicate_of_an_expired_batch_is_not_the_truncated_batch_at_its_offset() {
+    let scenario = r#"{ "title": "t", "verdicts": { "4.4": { "loses": ["m1"], "by": "acks=1" } },
+      "cluster": {
+        "brokers": 2, "settings": { "log.retention.check.interval.ms": 1000, "log.initial.task.delay.ms": 0 },
+        "topics": { "t": { "assignment": [[0, 1]], "retention.ms": 4000 } },
+        "clients": { "producer-1": { "acks": 1 }, "producer-2": { "acks": "all" } } },
+      "steps": [
+        { "hold": { "api": "Fetch", "from": "broker-1", "to": "broker-0", "response": true, "as": "fetch" } },
+        { "produce": { "by": "producer-1", "to": "t-0", "value": "m1" } }, { "run_until": { "acked": "m1" } },
+        { "produce": { "by": "producer-2", "to": "t-0", "value": "m2" } }, { "run_for": "100ms" },
+        { "hold": { "api": "Produce", "to": "broker-1", "response": true } },
+        { "reassign": { "t-0": [1, 0] } }, { "elect_preferred": "t-0" }, { "run_for": "1s" }, { "release": "fetch" },
+        { "run_for": "1s" }, { "reassign": { "t-0": [0, 1] } }, { "elect_preferred": "t-0" },
+        { "run_until": { "acked": "m2" } },
+        { "expect": { "replica": { "at": "broker-0", "of": "t-0", "log_start_offset": 1 } } } ] }"#;
+    assert_eq!(super::false_alarms::violations(scenario), [""; 0]);
+}

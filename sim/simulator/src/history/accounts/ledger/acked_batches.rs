@@ -17,6 +17,11 @@ use kafka::log::partition_log::{BatchInfo, PartitionLog};
 use kafka::producer::batches::ProducerBatch;
 use kafka::time::Time;
 
+/// Returns the CRCs that a batch has had in its attempts.
+fn crcs_of(sent: &ProducerBatch) -> impl Iterator<Item = u32> {
+    sent.records.entries().iter().map(|entry| entry.header.crc).chain(sent.earlier_crcs.iter().copied())
+}
+
 impl Ledger {
     /// Called when the broker on `server` sends the acknowledgement of a batch, with the batch's first offset in `log`.
     pub(crate) fn on_acknowledgement_sent(
@@ -36,6 +41,14 @@ impl Ledger {
             }
             // The response to an earlier attempt may have had the same offset.
             self.acknowledged.remove(&(part.send, next));
+            // Retention may have removed the batch before a duplicate of it is acknowledged.
+            if next < log.start_offset()
+                && let Some(old) = history.get(sent.partition).and_then(|it| it.committed_with(next))
+                && self.has_records_of(sent, &old.batch)
+            {
+                self.acknowledged.insert((part.send, next), Stored::Own(old.batch));
+                next = old.batch.last_offset + 1;
+            }
             // Before message format v2, each record is a batch of its own.
             for batch in log.batches_from(next) {
                 let batch = cleanup.map_or(*batch, |cleanup| cleanup.original(batch));
@@ -49,6 +62,11 @@ impl Ledger {
         }
     }
 
+    fn has_records_of(&self, sent: &ProducerBatch, stored: &BatchInfo) -> bool {
+        let crc_as_sent = self.rewritten.as_sent(sent.partition, stored).crc;
+        crcs_of(sent).any(|crc| crc == crc_as_sent)
+    }
+
     /// Compares an acknowledged batch with the one at its offset. Returns `None` if the broker has meant neither, which
     /// it can in the releases whose producer state outlasts the truncation of a batch.
     fn identify(
@@ -59,26 +77,18 @@ impl Ledger {
         history: &History,
     ) -> Option<Stored> {
         let Some((producer_id, _)) = sent.identity() else { return Some(Stored::Own(stored)) };
-        let crcs = || {
-            sent.records
-                .entries()
-                .iter()
-                .map(|entry| entry.header.crc)
-                .chain(sent.earlier_crcs.iter().copied())
-        };
-        let crc_as_sent = self.rewritten.as_sent(sent.partition, &stored).crc;
         // A batch that the checkers have yet to observe was appended for this request, whatever its CRC is.
         let is_observed = || {
             let replica = history.get(sent.partition).and_then(|committed_log| committed_log.replica(server));
             replica.is_some_and(|seen| holding(&seen.batches, stored.base_offset) == Some(&stored))
         };
-        if crcs().any(|crc| crc == crc_as_sent) || !is_observed() {
+        if self.has_records_of(sent, &stored) || !is_observed() {
             return Some(Stored::Own(stored));
         }
         let mut remembered = log.producers().known().get(&producer_id)?.batches.iter();
         remembered
             .any(|batch| batch.last_offset == stored.last_offset && batch.timestamp == stored.max_timestamp)
-            .then(|| Stored::Other { sent_crcs: crcs().collect() })
+            .then(|| Stored::Other { sent_crcs: crcs_of(sent).collect() })
     }
 
     /// Gives a `send()` call the batches with which `broker` has acknowledged it at `offset`. The call is stored as
