@@ -35,6 +35,7 @@ use crate::broker::control_plane::zk::topic_configs::TopicRead;
 use crate::broker::data_plane::{DataPlane, Leaders};
 use crate::collections::Collect;
 use crate::error::ErrorCode;
+use crate::flaw;
 use crate::ids::{BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, Topic, TopicId, TopicPartition};
 use crate::messages::leader_and_isr::{LeaderAndIsrPartition, LeaderAndIsrRequest, LeaderAndIsrResponse};
 use crate::messages::stop_replica::{StopReplicaRequest, StopReplicaResponse};
@@ -44,6 +45,7 @@ use crate::node::{Env, ReplyTo};
 use crate::note::{BrokerNote, Note, ReplicaNote};
 use crate::rules::broker::unread_settings::UnreadSettings;
 use crate::rules::broker::{broker_epoch, stop_replica};
+use crate::subject::Subject;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -343,7 +345,12 @@ impl ZooKeeperControl {
                     let epoch = stop.leader_epoch.unwrap_or(LeaderEpoch::NONE);
                     env.note(|| Note::Replica(stop.partition, ReplicaNote::ControlRefused { epoch, error }));
                 }
-                None => stopped.push((stop.partition, stop.delete)),
+                None => {
+                    if current.is_some() && stop.leader_epoch == Some(stop_replica::EPOCH_DURING_DELETE) {
+                        flaw::mark("late-deletion", Subject::of(stop.partition));
+                    }
+                    stopped.push((stop.partition, stop.delete));
+                }
             }
         }
         for topic in data.stop_replicas(&stopped, env) {

@@ -9,8 +9,10 @@ mod replication {
     pub mod abandoned_reassignment;
     pub mod deleted_high_watermark;
     pub mod eligible_replicas;
+    pub mod former_endpoint;
     pub mod isr_from_log;
     pub mod last_leader;
+    pub mod late_deletion;
     pub mod leaving_members;
     pub mod live_brokers;
     pub mod missed_deletion;
@@ -201,6 +203,8 @@ flaws! {
     transactions::last_epoch,
     replication::wrong_broker,
     transactions::forgotten_marker,
+    replication::former_endpoint,
+    replication::late_deletion,
 }
 
 impl Known {
