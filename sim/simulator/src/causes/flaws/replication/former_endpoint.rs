@@ -1,5 +1,5 @@
-//! The known flaw `former-endpoint`: a follower keeps the IP address that its leader has left. The follower cannot tell,
-//! so the evidence is in the network.
+//! The known flaw `former-endpoint`: a follower keeps the IP address that its leader has left. The follower cannot
+//! tell, so the evidence is in the network.
 
 use crate::causes::flaws::prelude::*;
 use crate::engine::net::reach::Obstacle;
