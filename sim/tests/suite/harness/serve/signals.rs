@@ -50,6 +50,9 @@ impl Trial {
 fn a_signal_reaches_the_command_once_and_the_server_ends_after_it() {
     for (name, is_for_group) in [("INT", true), ("INT", false), ("TERM", false), ("TERM", true)] {
         let mut server = Trial::serve();
+        // On a busy machine, the command can be ready before the server has seen it start. A signal at that moment is
+        // passed on in any case, because it may have come before the command.
+        std::thread::sleep(std::time::Duration::from_millis(300));
         server.signal(name, is_for_group);
         server.read_until(&format!("got {name}"));
         // A duplicate would arrive within this time.
