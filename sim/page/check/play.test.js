@@ -317,17 +317,20 @@ test("the server refuses other hosts and origins, and serves no file from the di
 test("the network's faults are offered outside a challenge, and the diagram shows them", async () => {
   const page = await play("#open=tour/11-keys", { reducedMotion: "reduce" });
   await seek(page, 0);
+  await inject(page, "Kill", "broker-1");
   await page.getByText("Network faults").click();
   await page.getByLabel("A clicked link").selectOption("answers with resets");
-  await page.getByRole("button", { name: "Cut the link between broker-0 and broker-1" }).press("Enter");
+  await page.getByRole("button", { name: "Cut the link between broker-0 and broker-2" }).press("Enter");
   await page.locator(".link-labels", { hasText: "resets" }).waitFor();
   await page.getByLabel("A restarted broker").selectOption("gets a new address");
-  await inject(page, "Kill", "broker-1");
   await page.getByRole("button", { name: "Restart broker-1" }).click();
   await page.locator(".badge", { hasText: "new address" }).waitFor();
   assert.deepEqual(await accessibilityViolations(page), []);
   await page.close();
   const challenge = await play("#open=challenges/05-acks");
+  await seek(challenge, 2);
+  await challenge.getByRole("button", { name: "Cut the link between broker-0 and broker-1" }).press("Enter");
+  await challenge.getByRole("button", { name: "Save" }).waitFor();
   assert(await challenge.getByText("Network faults").isHidden());
   await challenge.close();
 });

@@ -270,6 +270,7 @@ export class Playground {
       era === this.opening.era && keeps === this.opening.keeps && moves.length === 0 && Object.keys(set).length === 0;
     keepSession(isFresh ? null : shown.session, this.file.text);
     this.keeping.hidden = isFresh && shown.picture.actions.every(({ at_us: at }) => at < beginOf(shown.picture));
+    this.network.show(!this.keeping.hidden);
     this.draw();
   }
 

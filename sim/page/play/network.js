@@ -39,6 +39,7 @@ const selectOf = (name, choices) =>
 export class NetworkFaults {
   /** @param {boolean} isOffered false in a challenge, which has only its own faults */
   constructor(isOffered) {
+    this.isOffered = isOffered;
     this.link = selectOf("A clicked link", OF_LINK);
     this.broker = selectOf("A restarted broker", OF_BROKER);
     const label = (/** @type {HTMLSelectElement} */ select) =>
@@ -46,12 +47,17 @@ export class NetworkFaults {
     const outage = JSON.stringify({ dns_outage: { for: "1m" } });
     this.element = h(
       "details",
-      { class: "network", hidden: !isOffered },
+      { class: "network", hidden: true },
       h("summary", {}, "Network faults"),
       label(this.link),
       label(this.broker),
       h("button", { type: "button", "data-do": "step", "data-value": outage }, "Stop DNS for a minute"),
     );
+  }
+
+  /** The page opens with few controls, so these appear with the first fault. @param {boolean} hasActed */
+  show(hasActed) {
+    this.element.hidden = !(this.isOffered && hasActed);
   }
 
   /**
@@ -63,7 +69,7 @@ export class NetworkFaults {
     const link = { from: run.name(ends[0]), to: run.name(ends[1]) };
     const kinds = impairmentsAt(run, event, ends).map(({ kind }) => kind);
     if (kinds.some((kind) => kind !== "loss")) return { heal: link };
-    return kinds.length > 0 && !this.element.hidden
+    return kinds.length > 0 && this.isOffered
       ? { slow_link: { ...link, loss: "0%" } }
       : OF_LINK[this.link.value](link);
   }
