@@ -69,9 +69,7 @@ export class NetworkFaults {
     const link = { from: run.name(ends[0]), to: run.name(ends[1]) };
     const kinds = impairmentsAt(run, event, ends).map(({ kind }) => kind);
     if (kinds.some((kind) => kind !== "loss")) return { heal: link };
-    return kinds.length > 0 && this.isOffered
-      ? { slow_link: { ...link, loss: "0%" } }
-      : OF_LINK[this.link.value](link);
+    return kinds.length > 0 && this.isOffered ? { slow_link: { ...link, loss: "0%" } } : OF_LINK[this.link.value](link);
   }
 
   /**
