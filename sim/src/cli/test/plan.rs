@@ -190,7 +190,7 @@ pub(super) fn search<'a>(
     })
 }
 
-/// Returns the services under test, if `--only` names them or a saved failure leaves others out.
+/// Returns the services under test, if `--only` names them, or has named them for a saved failure.
 fn wanted_services(
     arguments: &TestArguments,
     file: &Parsed,

@@ -348,7 +348,7 @@ impl<'a> Printer<'a> {
             lines.extend(about_witness(run.witness).map(|line| format!("  {line}")));
             if !run.dropped.is_empty() {
                 let names = Vec::from_iter(run.dropped.iter().map(|name| name.text())).join(", ");
-                lines.push(format!("  it also fails without {names}, which the saved file leaves out"));
+                lines.push(format!("  it also fails without {names}"));
             }
         }
         let file = found.scenario.as_ref().or(self.search.own_scenario.as_ref());

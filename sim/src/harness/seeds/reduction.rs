@@ -1,7 +1,7 @@
 //! Shrinks the failure of one seed, replaces its scenario file, and saves the run with the remaining faults.
 //!
-//! The services that have had no part in the failure go first, because every later run is then cheaper. The runs end as
-//! soon as their output is overdue. Only that with the remaining faults has the long wait.
+//! The runs leave out the services that have had no part in the failure, and end as soon as their output is overdue.
+//! Only that with the remaining faults has all services and the long wait.
 
 use super::bystanders;
 use super::found::{self, Found};
@@ -17,6 +17,7 @@ use crate::harness::run::{Calls, Control, FinishedRun, Groundwork, run};
 use crate::harness::run_history::coverage::Length;
 use crate::harness::run_history::{Fault, RunHistory};
 use crate::harness::schedules::{Feed, Schedule, faults_of_second_run, ordinary, start_of};
+use simulator::base::part_name::PartName;
 use simulator::language::syntax::problem::Problem;
 
 /// The runs that check whether a shrunk failure comes back, if its seed does not repeat exactly.
@@ -75,17 +76,30 @@ pub(super) fn shrink(
     result: &SeedResult,
     groundwork: &Groundwork,
 ) -> Result<Shrinking, Problem> {
+    let reduction = |plan, wait| Reduction::new(search, plan, result, groundwork, wait);
+    let reduce = |plan| match reduction(plan, Wait::Short).reduce()? {
+        Attempt::NotConfirmed => reduction(plan, Wait::Whole).reduce(),
+        attempt => Ok(attempt),
+    };
     let smaller = without_bystanders(search, result, groundwork)?;
-    for plan in smaller.iter().chain([&search.plan]) {
-        let mut attempt = Reduction::new(search, plan, result, groundwork, Wait::Short).reduce()?;
-        if matches!(attempt, Attempt::NotConfirmed) {
-            attempt = Reduction::new(search, plan, result, groundwork, Wait::Whole).reduce()?;
-        }
+    if let Some(plan) = &smaller
+        && let Attempt::Reduced(reduced) = reduce(plan)?
+    {
+        // A fix may need a service that the failure does not, such as the relay of an outbox. So the file has them all.
+        let mut whole = reduction(&search.plan, Wait::Whole);
+        let attempt = whole.confirm(reduced.shrunk, reduced.witness);
+        whole.problem.map_or(Ok(()), Err)?;
         if let Attempt::Reduced(reduced) = attempt {
-            return reduced.save(search, plan, result);
+            let mut dropped = Vec::from_iter(search.plan.system.service_names());
+            dropped.retain(|name| plan.system.service_names().all(|kept| kept != *name));
+            return reduced.save(search, result, dropped);
         }
     }
-    Ok(if search.is_interrupted() { Shrinking::Interrupted } else { Shrinking::NotRepeated })
+    match reduce(&search.plan)? {
+        Attempt::Reduced(reduced) => reduced.save(search, result, Vec::new()),
+        _ if search.is_interrupted() => Ok(Shrinking::Interrupted),
+        _ => Ok(Shrinking::NotRepeated),
+    }
 }
 
 /// Returns the plan without the services that have had no part in a failure, if it has that failure too.
@@ -104,7 +118,7 @@ fn without_bystanders(
     let Ok(plan) = search.plan.with_only(&wanted) else { return Ok(None) };
     let mut reduction = Reduction::new(search, &plan, result, groundwork, Wait::Short);
     let faults = reduction.faults.clone();
-    // The saved file must pass after a fix, so no other expectation and no check may need the services that it lacks.
+    // If an expectation or a check needed the other services, every list of faults would fail.
     let passes = |run: FinishedRun| Judged::of(&run.history).outcome == SeedOutcome::Passed;
     let is_same = reduction.fail_again(&[faults]) == Some(vec![true])
         && reduction.run_until_overdue(&[], Feed::short_for(&plan)).is_some_and(passes);
@@ -118,9 +132,10 @@ impl Reduced {
     fn save(
         self,
         search: &SeedSearch<'_>,
-        plan: &TestPlan,
         result: &SeedResult,
+        dropped: Vec<PartName>,
     ) -> Result<Shrinking, Problem> {
+        let plan = &search.plan;
         let Reduced { shrunk, run, witness } = self;
         let faults = repeated(&shrunk.faults, shrunk.repetitions);
         let path =
@@ -133,8 +148,6 @@ impl Reduced {
             &Judged::of(&run.history),
             result.fails_without_faults == Some(true),
         );
-        let mut dropped = Vec::from_iter(search.plan.system.service_names());
-        dropped.retain(|name| plan.system.service_names().all(|kept| kept != *name));
         Ok(Shrinking::Shrunk(
             shrunk,
             Box::new(ShrunkRun { report, hash: run.history.hash(), found, witness, dropped }),

@@ -35,7 +35,8 @@ fn a_loss_is_explained_when_it_is_suspected_and_reported_before_it_is_shrunk() {
     let failure = seeds.find(|seed| seed["ok"] == false).unwrap();
     let saved = failure["found"].as_str().unwrap();
     let again = trial(folder.path(), "swallows", &[&SEARCH[..3], &[saved, "--format", "json"]].concat());
-    again.has(1, &["leaves out bystander", "goes on waiting", "never reached rows"]);
+    again.has(1, &["goes on waiting", "never reached rows"]);
+    assert!(!again.output.contains("leaves out"), "a fix may need the bystander: {}", again.output);
     let seed: serde_json::Value = serde_json::from_str(again.output.lines().next().unwrap()).unwrap();
     assert!(seed["virtual_ms"].as_u64().unwrap() > 360_000, "{seed}");
 }
