@@ -25,6 +25,30 @@ export function ledTo(run, place) {
   );
 }
 
+/** Renders the violation of a saved failure, with its cause and its fix. @param {Run} run */
+export function diagnosisOf(run) {
+  const { diagnosis, story } = run.trace;
+  const place = story.findIndex(({ kind, text }) => kind === "violated" && text.split("\n")[0] === diagnosis?.property);
+  if (!diagnosis || place < 0) return null;
+  const { property, cause, event, allowed_losses: losses } = diagnosis;
+  const moment = (/** @type {string} */ action, /** @type {number} */ value, /** @type {number} */ at) =>
+    h("button", { type: "button", "data-do": action, "data-value": value }, `at ${run.millis(at)} ms`);
+  const [fix, ...details] = cause;
+  const decided = event && run.eventAt(event.at_us);
+  return h(
+    "section",
+    { class: "diagnosis" },
+    h("h2", {}, `Violation of ${property} `, moment("line", place, story[place].event)),
+    h("p", {}, h("b", {}, "Cause: "), fix),
+    event &&
+      decided !== null &&
+      h("p", {}, h("b", {}, "It takes effect "), moment("event", decided, decided), ` ${event.who} ${event.text}`),
+    losses.length > 0 &&
+      h("p", {}, `The run also loses records that ${losses.join(" or ")} allows. That is no violation.`),
+    ...details.map((paragraph) => h("p", { class: "detail" }, paragraph)),
+  );
+}
+
 /** The maximum number of causes to list. The most recent ones are shown. */
 const CAUSES = 12;
 

@@ -89,6 +89,21 @@ export function patch(parent, children) {
   existing.slice(wanted.length).forEach((old) => old.remove());
 }
 
+/**
+ * Gives a list its options, and selects one. It leaves the list alone if it has them, because it may be open.
+ * @param {HTMLSelectElement} select
+ * @param {string[]} values
+ * @param {string} selected
+ * @param {string} empty the label of the empty value
+ */
+export function offer(select, values, selected, empty = "") {
+  patch(
+    select,
+    values.map((value) => h("option", { value }, value || empty)),
+  );
+  if (select.value !== selected) select.value = selected;
+}
+
 /** Wraps a table that may be wider than the page. @param {string} label @param {HTMLElement} table */
 export const scrollable = (label, table) =>
   h("div", { class: "scrollable", role: "group", tabindex: 0, "aria-label": label }, table);

@@ -70,14 +70,19 @@ export function messagesOfSlide({ run, event, micros, draws }, remark) {
 }
 
 /**
- * Returns the moment that shows the point of a story: the event that decided its failure, or else the moment of its
- * `show` step, or else its first violation.
+ * Returns the moment that shows the point of a story: the violation whose cause the page names, or else the event that
+ * decided its failure, or else the moment of its `show` step, or else its first violation.
  * @param {Run} run
  * @param {Row[]} rows
  * @returns {{ row: Row, event: number, micros: number } | undefined}
  */
 export function keyMoment(run, rows) {
-  const point = run.trace.picture?.point;
+  const { picture, diagnosis } = run.trace;
+  const point = picture?.point;
+  const violation = rows.find(
+    ({ storyLine }) => storyLine?.kind === "violated" && storyLine.text.split("\n")[0] === diagnosis?.property,
+  );
+  if (violation) return { row: violation, event: violation.event, micros: run.times[violation.event] };
   // The page of a failed `trial test` is about the failure of the user's program, and not that of the cluster.
   const deciding = run.trace.failure ? undefined : rows.find(({ storyLine }) => storyLine?.fact?.decides);
   if (deciding || !point) {

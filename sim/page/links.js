@@ -5,7 +5,7 @@ import { h, patch, svg } from "./dom.js";
 import { impairmentsAt, retransmissionsAt, wordsOf } from "./network.js";
 import { isGrouped } from "./nodes.js";
 import { readersOf } from "./records.js";
-import { pointAlong, routeBetween } from "./routes.js";
+import { distanceFrom, placeLabel, pointAlong, routeBetween } from "./routes.js";
 
 /** @typedef {import("./run.js").ViewContext} ViewContext */
 /** @typedef {import("./run.js").Sent} Sent */
@@ -17,6 +17,8 @@ const IN_USE = 5e6;
 const LINKS = 24;
 /** Up to this number of brokers, a learner sees the links between all of them, and so can cut one that is idle. */
 const FULLY_LINKED = 4;
+/** A click selects a link from at most this many pixels away. */
+const REACH = 14;
 
 /** @param {number} one @param {number} other */
 const linkKey = (one, other) => `${Math.min(one, other)}:${Math.max(one, other)}`;
@@ -115,6 +117,7 @@ export class Links {
     this.labels = h("div", { class: "link-labels" });
     /** The boxes of the nodes. @type {Map<number, DOMRect>} */
     this.boxes = new Map();
+    this.width = 0;
     /** The positions of those boxes, by which a change is noticed. */
     this.layout = "";
     /** The routes that were found for this layout, from the node with the lower index. @type {Map<string, Route>} */
@@ -133,7 +136,7 @@ export class Links {
     const second = this.boxes.get(Math.max(from, to));
     if (!first || !second || from === to) return null;
     const key = linkKey(from, to);
-    const route = this.routes.get(key) ?? routeBetween(first, second, [...this.boxes.values()]);
+    const route = this.routes.get(key) ?? routeBetween(first, second, [...this.boxes.values()], this.width);
     this.routes.set(key, route);
     return from < to ? route : [...route].reverse();
   }
@@ -143,9 +146,24 @@ export class Links {
     return this.drawn.has(linkKey(from, to));
   }
 
+  /**
+   * Returns the ends of the link that is nearest to a point of the window, if one is near.
+   * @param {{ x: number, y: number }} point
+   */
+  nearest({ x, y }) {
+    const origin = this.lines.getBoundingClientRect();
+    const all = [...this.drawn].map((key) => {
+      const ends = key.split(":").map(Number);
+      const route = this.route(ends[0], ends[1]);
+      return { ends, away: route ? distanceFrom(route, [x - origin.x, y - origin.y]) : Infinity };
+    });
+    return all.filter(({ away }) => away <= REACH).sort((one, other) => one.away - other.away)[0]?.ends;
+  }
+
   /** @param {HTMLElement} diagram */
   measure(diagram) {
     const origin = diagram.getBoundingClientRect();
+    this.width = origin.width;
     this.boxes = new Map(
       [...diagram.querySelectorAll(".node")].map((box, index) => {
         const { x, y, width, height } = box.getBoundingClientRect();
@@ -174,7 +192,9 @@ export class Links {
     const cuts = after(run.trace.cuts, event) ?? [];
     const held = indexOf(run).held.filter((message) => isHeld(run, message, event));
     const [impairments, waiting] = [impairmentsAt(run, event), retransmissionsAt(run, event)];
+    const chosen = context.hands?.selected.length === 2 ? [context.hands.selected] : [];
     const ends = [
+      ...chosen,
       ...[...selected, ...held].map(({ from, to }) => [from, to]),
       ...linksInUse(context),
       ...cuts,
@@ -183,12 +203,10 @@ export class Links {
     ];
     const keys = new Set(ends.filter(([one, other]) => one !== other).map(([one, other]) => linkKey(one, other)));
     this.drawn = new Set([...keys].slice(0, isGrouped(run) ? LINKS : undefined));
-    // A learner's pointer or focus is on a link. Each therefore keeps its element, while others come and go.
-    const lines = new Map(
-      [...this.lines.querySelectorAll("[data-link]")].map((line) => [line.getAttribute("data-link"), line]),
-    );
-    /** @type {HTMLElement[]} */
-    const labels = [];
+    /** @type {SVGElement[]} */
+    const lines = [];
+    /** @type {{ text: string, kind: string, route: Route }[]} */
+    const labelled = [];
     for (const key of this.drawn) {
       const isOn = (/** @type {{ from: number, to: number }} */ { from, to }) => linkKey(from, to) === key;
       const state = {
@@ -196,27 +214,37 @@ export class Links {
         impairments: impairments.filter(isOn),
         isWaiting: waiting.some(([from, to]) => isOn({ from, to })),
         held: held.filter(isOn).at(-1),
-        isSelected: selected.some(isOn),
+        isSelected: selected.some(isOn) || chosen.some(([from, to]) => isOn({ from, to })),
       };
       const link = this.link(context, key, state);
       if (!link) continue;
-      patch(lines.get(key) ?? this.lines.appendChild(svg("g", { "data-link": key })), [link.line]);
-      lines.delete(key);
-      if (link.label && !isGrouped(run)) labels.push(link.label);
+      lines.push(link.line);
+      if (link.text && (state.isSelected || !isGrouped(run))) labelled.push(link);
     }
-    lines.forEach((line) => line.remove());
-    patch(this.labels, labels);
-    const heads = this.lines.querySelector(".heads") ?? this.lines.appendChild(svg("g", { class: "heads" }));
+    const arrows = selected.filter((one) => !held.some(({ from, to }) => from === one.from && to === one.to));
+    patch(this.lines, [...lines, ...arrows.map(({ from, to }) => this.head(from, to))]);
+    this.label(labelled);
+  }
+
+  /** Draws labels on links, so that none covers another. @param {{ text: string, kind: string, route: Route }[]} all */
+  label(all) {
     patch(
-      heads,
-      selected
-        .filter((message) => !held.some(({ from, to }) => from === message.from && to === message.to))
-        .map(({ from, to }) => this.head(from, to)),
+      this.labels,
+      all.map(({ text, kind }) => h("b", { class: kind }, text)),
     );
+    const elements = [...this.labels.querySelectorAll("b")];
+    const sizes = elements.map((element) => element.getBoundingClientRect());
+    /** @type {DOMRect[]} */
+    const taken = [];
+    all.forEach(({ route }, index) => {
+      // The middle of a long link is often where it crosses another one.
+      const [x, y] = placeLabel(route, route.length > 2 ? 0.3 : 0.5, sizes[index], taken).map(Math.round);
+      elements[index].style.cssText = `left:${x}px;top:${y}px`;
+    });
   }
 
   /**
-   * Renders one link, and its label if it has a fault or waits for a retransmission.
+   * Renders one link, and returns the text of its label if it has a fault or waits for a retransmission.
    * @param {ViewContext} context
    * @param {string} key
    * @param {{
@@ -227,22 +255,16 @@ export class Links {
    *   isSelected: boolean,
    * }} state
    */
-  link({ run, hands }, key, { cuts, impairments, isWaiting, held, isSelected }) {
+  link({ run }, key, { cuts, impairments, isWaiting, held, isSelected }) {
     const [one, other] = key.split(":").map(Number);
     const route = this.route(one, other);
     if (!route) return null;
     const name = `the link between ${run.name(one)} and ${run.name(other)}`;
     const worst = impairments.find(({ kind }) => kind !== "loss") ?? impairments.at(0);
     const words = worst && wordsOf(run, worst);
-    const verb = cuts.length > 0 || worst ? "Heal" : "Cut";
-    const isButton = hands?.mayCut(one, other);
-    const action = isButton
-      ? { role: "button", tabindex: 0, "aria-label": `${verb} ${name}`, "data-do": "link", "data-value": key }
-      : {};
-    let kind = isSelected ? "selected" : "";
-    let title = isButton ? `${verb} ${name}` : name;
+    let kind = "";
+    let title = words ? `${name} ${words.does}` : name;
     let text = "";
-    if (words && !isButton) title = `${name} ${words.does}`;
     if (cuts.length > 0 || worst?.listener) {
       kind = "cut";
       text = cuts.length === 1 ? "✕ one way" : `✕ ${words?.label ?? "cut"}`;
@@ -257,23 +279,17 @@ export class Links {
     } else if (isWaiting) {
       kind = "held";
       text = "↻ waits for TCP";
-      if (!isButton) title = `${name} works, and a connection waits for its next retransmission`;
+      title = `${name} works, and a connection waits for its next retransmission`;
     }
     const d = `M${route.map(coordinates).join("L")}`;
-    // The middle of a long link is often where it crosses another one.
-    const [x, y] = pointAlong(route, route.length > 2 ? 0.3 : 0.5).map(Math.round);
-    const tip = isButton && svg("text", { x, y: y - 16 }, verb);
-    return {
-      line: svg(
-        "g",
-        { class: kind, ...action },
-        svg("title", {}, title),
-        svg("path", { d }),
-        svg("path", { class: "target", d }),
-        tip,
-      ),
-      label: text && h("b", { class: kind, style: `left:${x}px;top:${y}px` }, text),
-    };
+    const line = svg(
+      "g",
+      { class: isSelected ? `${kind} selected`.trim() : kind, "data-link": key },
+      svg("title", {}, title),
+      svg("path", { d }),
+      svg("path", { class: "target", d }),
+    );
+    return { line, text, kind, route };
   }
 
   /** Renders the head of an arrow. @param {number} from @param {number} to */

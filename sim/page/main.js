@@ -5,7 +5,7 @@ import { h, inSeconds, patch, withoutMarks } from "./dom.js";
 import { Overview } from "./overview.js";
 import { lanesOf, rowsOf, timeOf } from "./rows.js";
 import { captionOf, Timeline } from "./timeline.js";
-import { ending, ledTo, why } from "./aside.js";
+import { diagnosisOf, ending, ledTo, why } from "./aside.js";
 import { beside, called, comparison } from "./beside.js";
 import { metrics } from "./metrics.js";
 import { countdowns } from "./countdowns.js";
@@ -17,7 +17,7 @@ import { CLUSTER_VIEW, FAILURE_VIEW, focusOf, VIEWS } from "./subjects.js";
 import { Player } from "./player.js";
 import { Filter } from "./filter.js";
 import { introducedBy, isLesson, keyMoment, messagesOfSlide, needsDiagram } from "./lesson.js";
-import { Slides } from "./slides.js";
+import { LAST_SLIDE, Slides } from "./slides.js";
 
 /** @typedef {import("./rows.js").Row} Row */
 /**
@@ -115,6 +115,7 @@ export class Page {
     this.state = h(
       "section",
       { class: "state", tabindex: 0, "aria-label": "State at the selected moment" },
+      diagnosisOf(this.run),
       this.caption,
       this.comparison,
       h("div", { class: this.other ? "two-runs" : undefined }, firstRun, this.secondRun),
@@ -279,7 +280,8 @@ export class Page {
   /** Selects the row that the URL fragment names. */
   follow() {
     const key = location.hash.startsWith(this.fragment) ? location.hash.slice(this.fragment.length) : "";
-    const row = this.all.find((one) => one.key === key) ?? (/^\d+$/.test(key) && this.nearest(Number(key)));
+    const named = key === LAST_SLIDE ? this.slides.rows.at(-1) : this.all.find((one) => one.key === key);
+    const row = named ?? (/^\d+$/.test(key) && this.nearest(Number(key)));
     if (!row) return;
     this.reveal(row);
     this.select(row);
@@ -320,8 +322,13 @@ export class Page {
     if (!row) return;
     this.player.pause();
     this.reveal(row);
-    history.replaceState(null, "", this.fragment + row.key);
+    this.keepInAddress(row);
     this.select(row);
+  }
+
+  /** Makes a reload or a bookmark lead to a row. @param {Row} row */
+  keepInAddress(row) {
+    history.replaceState(null, "", this.fragment + row.key);
   }
 
   /**

@@ -22,6 +22,9 @@ const REPLICA_CELLS = 8;
 /** Returns whether brokers are drawn as small tiles. @param {import("./run.js").Run} run */
 export const isGrouped = (run) => run.ofKind("broker").length > IN_FULL.brokers;
 
+/** Returns whether each broker shows all its replicas. @param {import("./run.js").Run} run */
+export const showsAllPartitions = (run) => run.trace.partitions.length <= IN_FULL.partitions && !isGrouped(run);
+
 /**
  * @param {ViewContext} context
  * @param {number} node
@@ -36,11 +39,11 @@ function nodeBox({ run, event, draws, meant, hands }, node, ...content) {
     draws("coordinator") && run.trace.groups.some(({ state }) => after(state, event)?.coordinator === node);
   const group =
     hands && status === "up" && after(run.trace.owners.find((owner) => owner.node === node)?.owns ?? [], event)?.group;
-  const buttons = hands?.buttonsOf(node);
+  const isSelected = hands?.selected[0] === node;
   return h(
     "div",
     {
-      class: `node ${kind} is-${status}${meant.has(name) ? " meant" : ""}`,
+      class: `node ${kind} is-${status}${meant.has(name) ? " meant" : ""}${isSelected ? " selected" : ""}`,
       "data-box": node,
       "data-do": "node",
       "data-value": node,
@@ -48,7 +51,7 @@ function nodeBox({ run, event, draws, meant, hands }, node, ...content) {
     h(
       "div",
       { class: "node-head" },
-      hands && !buttons ? h("b", {}, name) : h("button", { type: "button" }, name),
+      hands?.maySelect(node) === false ? h("b", {}, name) : h("button", { type: "button" }, name),
       status !== "up" && h("b", { class: `badge ${status}` }, `${SHAPES[status]} ${status.toUpperCase()}`),
       hands?.isShuttingDown(node) && h("b", { class: "badge paused" }, "shutting down"),
       ...addressBadges(run, event, node).map(([style, text]) => h("b", { class: `badge ${style}` }, text)),
@@ -57,7 +60,6 @@ function nodeBox({ run, event, draws, meant, hands }, node, ...content) {
       isCoordinator && status === "up" && !isGrouped(run) && h("b", { class: "badge" }, "group coordinator"),
       cuts > 0 && isGrouped(run) && h("b", { class: "badge down" }, `${cuts} ${cuts === 1 ? "link" : "links"} cut`),
     ),
-    buttons,
     ...content,
   );
 }
@@ -113,7 +115,7 @@ function replicaBox(context, partition, replica) {
 function brokerBox(context, node, hosted) {
   const { run, event } = context;
   if (!context.draws("replicas")) return nodeBox(context, node);
-  const showsAll = run.trace.partitions.length <= IN_FULL.partitions && !isGrouped(run);
+  const showsAll = showsAllPartitions(run);
   const shown = hosted.filter(({ partition }) => showsAll || partition === context.partition);
   const count = (/** @type {string} */ part) =>
     hosted.filter(({ replica }) => run.part(replica, event).part === part).length;
@@ -212,7 +214,7 @@ function membership({ run, event, partition, hands }, node) {
       activity !== "polling" && activity,
       own &&
         (typeof committed === "number"
-          ? `committed offset ${committed}${owns.partitions.length > 1 ? ` in ${own}` : ""}`
+          ? `group's offset: ${committed}${owns.partitions.length > 1 ? ` in ${own}` : ""}`
           : "no commit yet"),
     ]
       .filter(Boolean)

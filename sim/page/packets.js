@@ -2,7 +2,7 @@
 
 import { after, HELD, LOST } from "./run.js";
 import { h, prefersReducedMotion } from "./dom.js";
-import { pointAlong } from "./routes.js";
+import { placeLabel, pointAlong } from "./routes.js";
 
 /** @typedef {import("./run.js").Sent} Sent */
 
@@ -46,7 +46,7 @@ export class Packets {
 
   /**
    * Moves the messages that were sent after the event `since`.
-   * @param {import("./run.js").ViewContext} context
+   * @param {{ run: import("./run.js").Run, event: number }} now
    * @param {number} since
    * @param {(message: Sent) => number} durationOf in milliseconds
    */
@@ -106,22 +106,27 @@ export class Packets {
     if (repeated === this.repeated) return;
     this.clear();
     this.repeated = repeated;
+    // The kinds take turns, because their labels would cover each other on the way.
+    const kinds = [...new Set(messages.map(({ kind }) => kind))];
+    /** @type {DOMRect[]} */
+    const taken = [];
     for (const { from, to, kind } of messages) {
       const route = this.links.route(from, to);
       if (!route || !kind) continue;
-      const packet = h(
-        "span",
-        { class: "packet labelled", style: `translate:${translation(pointAlong(route, 0.4))}` },
-        signOf(kind),
-        MESSAGE_NAMES[kind],
-      );
+      const packet = h("span", { class: "packet labelled" }, signOf(kind), MESSAGE_NAMES[kind]);
       this.element.append(packet);
+      packet.style.translate = translation(placeLabel(route, 0.4, packet.getBoundingClientRect(), taken));
       if (prefersReducedMotion()) continue;
       const frames = Array.from({ length: KEYFRAMES + 1 }, (_, step) => ({
+        offset: (kinds.indexOf(kind) + step / KEYFRAMES) / kinds.length,
         translate: translation(pointAlong(route, step / KEYFRAMES)),
         opacity: step % KEYFRAMES === 0 ? 0 : 1,
       }));
-      packet.animate(frames, { duration: TRAVEL_ON_SLIDE, iterations: Infinity });
+      const hidden = (/** @type {number} */ offset) => ({ offset, opacity: 0 });
+      packet.animate([hidden(0), ...frames, hidden(1)], {
+        duration: TRAVEL_ON_SLIDE * kinds.length,
+        iterations: Infinity,
+      });
     }
   }
 

@@ -113,6 +113,6 @@ export class Player {
     }
     page.select(next);
     this.stay = Math.min(readingTime(next), this.longestStay);
-    if (next === this.goal || next === page.question) this.pause();
+    if (next === this.goal || next === page.question) page.go(next);
   }
 }

@@ -5,6 +5,8 @@
 
 /** The distances that a link keeps from the boxes which it passes, in pixels. The first one with room is used. */
 const CLEARANCES = [12, 4, 2];
+/** A link may leave the diagram by this many pixels to each side. Every page has that much room there. */
+const MARGIN = 4;
 /** The number of straight pieces that draw a curve. */
 const PIECES = 20;
 /** Neighbours in a row are joined by a straight line if their gap has at least this many pixels. */
@@ -96,7 +98,7 @@ function usualRoutes(one, other) {
   // An arc starts near the corners, apart from the links to the next row.
   // A longer arc is higher and starts further in, so that the arcs of a row can be told apart.
   const inset = Math.min(12 + gap / 14, one.width / 4);
-  const depth = Math.min(64, 22 + gap / 14);
+  const depth = Math.min(64, 18 + gap / 4);
   const above = Math.min(one.top, other.top) - depth;
   const below = Math.max(one.bottom, other.bottom) + depth;
   routes.push(verticalCurve([one.right - inset, one.top], above, above, [other.left + inset, other.top]));
@@ -125,10 +127,10 @@ const cornersAround = ({ left, top, right, bottom }, by) => [
  * @param {DOMRect} one
  * @param {DOMRect} other
  * @param {DOMRect[]} obstacles including the two ends
- * @param {number} clearance
+ * @param {{ clearance: number, width: number }} room the distance from the obstacles, and the width of the diagram
  * @returns {Route | null}
  */
-function shortestAround(one, other, obstacles, clearance) {
+function shortestAround(one, other, obstacles, { clearance, width }) {
   const stop = (/** @type {Point} */ point, /** @type {number} */ length, isEnd = false) => ({
     point,
     length,
@@ -137,7 +139,10 @@ function shortestAround(one, other, obstacles, clearance) {
   });
   const unvisited = [
     ...sideCentres(one).map((point) => stop(point, 0)),
-    ...obstacles.flatMap((box) => cornersAround(box, clearance)).map((point) => stop(point, Infinity)),
+    ...obstacles
+      .flatMap((box) => cornersAround(box, clearance))
+      .filter(([x]) => x >= -MARGIN && x <= width + MARGIN)
+      .map((point) => stop(point, Infinity)),
     ...sideCentres(other).map((point) => stop(point, Infinity, true)),
   ];
   for (;;) {
@@ -158,9 +163,10 @@ function shortestAround(one, other, obstacles, clearance) {
  * @param {DOMRect} one
  * @param {DOMRect} other
  * @param {DOMRect[]} boxes
+ * @param {number} width that of the diagram
  * @returns {Route}
  */
-export function routeBetween(one, other, boxes) {
+export function routeBetween(one, other, boxes, width) {
   const usual = usualRoutes(one, other);
   const free = usual.find((route) => crossedBoxes(route, boxes).length === 0);
   if (free) return free;
@@ -168,7 +174,7 @@ export function routeBetween(one, other, boxes) {
     // A large cluster has many boxes, so only those that an attempt has crossed become obstacles.
     const obstacles = [one, other];
     for (;;) {
-      const route = shortestAround(one, other, obstacles, clearance);
+      const route = shortestAround(one, other, obstacles, { clearance, width });
       if (!route) break;
       const crossed = crossedBoxes(route, boxes);
       if (crossed.length === 0) return route;
@@ -196,4 +202,35 @@ export function pointAlong(route, fraction) {
     left -= length;
   }
   return route[route.length - 1];
+}
+
+/** Returns how far a point is from a route. @param {Route} route @param {Point} point */
+export function distanceFrom(route, point) {
+  const distances = route.slice(1).map((end, index) => {
+    const [x, y] = route[index];
+    const [width, height] = [end[0] - x, end[1] - y];
+    const along = ((point[0] - x) * width + (point[1] - y) * height) / (width ** 2 + height ** 2 || 1);
+    const fraction = Math.max(0, Math.min(1, along));
+    return distance(point, [x + fraction * width, y + fraction * height]);
+  });
+  return Math.min(...distances);
+}
+
+/**
+ * Returns a place on a route for the centre of a label, at which it covers no earlier label, and adds it to those.
+ * @param {Route} route
+ * @param {number} preferred the fraction of the route at which the label looks best
+ * @param {{ width: number, height: number }} size
+ * @param {DOMRect[]} taken the earlier labels
+ * @returns {Point}
+ */
+export function placeLabel(route, preferred, { width, height }, taken) {
+  const boxAt = (/** @type {Point} */ [x, y]) => new DOMRect(x - width / 2, y - height / 2, width, height);
+  const isFree = (/** @type {DOMRect} */ { left, right, top, bottom }) =>
+    taken.every((other) => other.right <= left || right <= other.left || other.bottom <= top || bottom <= other.top);
+  const points = [preferred, 0.5, 0.7, 0.3, 0.85, 0.15].map((fraction) => pointAlong(route, fraction));
+  let point = points.find((one) => isFree(boxAt(one))) ?? points[0];
+  while (!isFree(boxAt(point))) point = [point[0], point[1] - height];
+  taken.push(boxAt(point));
+  return point;
 }

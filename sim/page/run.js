@@ -193,17 +193,19 @@
  * @property {string | null | undefined} record
  *   the followed batch, as PARTITION:INDEX; undefined if none can be followed
  * @property {number} [cells] the number of batches that a replica in the diagram shows
- * @property {Hands} [hands] only where a click injects a fault
+ * @property {Hands} [hands] only where a learner injects faults
  */
 /**
- * What a learner may do in the diagram.
+ * What a learner can select in the diagram, and has selected.
  * @typedef {object} Hands
- * @property {(node: number) => HTMLElement | null} buttonsOf renders the buttons of a node, if it has any
- * @property {(one: number, other: number) => boolean} mayCut
+ * @property {(node: number) => boolean} maySelect
+ * @property {number[]} selected nothing, a node, or the two ends of a link
  * @property {(node: number) => boolean} isShuttingDown
  */
 /** @typedef {{ name: string, title: string, challenge: { name: string, title: string } }} Lesson */
-/** @typedef {{ text: string, lasted_us: number, setting: { name: string, value: string } | null }} WaitPart */
+/**
+ * @typedef {{ cause: string, text: string, lasted_us: number, setting: { name: string, value: string } | null }} WaitPart
+ */
 /**
  * @typedef {{
  *   kind: string,
@@ -285,6 +287,12 @@
  * @property {{ index: number, lessons: Lesson[], is_served: boolean }} [tour]
  *   only in a lesson of the whole tour; `is_served` says whether the playground is beside the page
  * @property {Failure} [failure] only in the session of a failed `trial test`
+ * @property {{
+ *   property: string,
+ *   cause: string[],
+ *   event: { at_us: number, who: string, text: string } | null,
+ *   allowed_losses: string[],
+ * }} [diagnosis] only in the page of a violation that no story explains
  * @property {Trace} [beside] a second run
  * @property {{
  *   verdict: string,

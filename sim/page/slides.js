@@ -4,9 +4,13 @@
 import { h, patch, prefersReducedMotion } from "./dom.js";
 import { isRemark } from "./lesson.js";
 import { TRAVEL } from "./packets.js";
+import { rememberSlide } from "./progress.js";
 
 /** The rows between two slides stay on the screen for at most this many milliseconds in total. */
 const TRANSITION = 6000;
+
+/** The key in a page's address that stands for its last slide. */
+export const LAST_SLIDE = "last";
 
 export class Slides {
   /** @param {import("./main.js").Page} page */
@@ -43,6 +47,12 @@ export class Slides {
     return tour.is_served
       ? `../play/#open=${tour.lessons[tour.index].challenge.name}`
       : this.lessonAddress(tour.index + 1);
+  }
+
+  /** The address of the last slide of the previous lesson. */
+  get preceding() {
+    const address = this.lessonAddress((this.tour?.index ?? 0) - 1);
+    return address && `${address}${this.tour?.is_served ? "#" : "&"}${LAST_SLIDE}`;
   }
 
   /** Renders the table of contents of the tour. */
@@ -83,11 +93,12 @@ export class Slides {
     const isBetween = page.now !== this.rows[index];
     const target = this.rows[by < 0 && isBetween ? index : index + by];
     if (!target) {
-      const address = by > 0 ? this.following : this.lessonAddress((this.tour?.index ?? 0) - 1);
+      const address = by > 0 ? this.following : this.preceding;
       if (address) location.assign(address);
       return;
     }
     page.reveal(target);
+    page.keepInAddress(target);
     if (by < 0 || page.player.isPlaying || prefersReducedMotion() || target.event === page.event) page.go(target);
     else
       page.player.play(
@@ -104,6 +115,7 @@ export class Slides {
     else if (isLast && this.following) this.next.textContent = tour?.is_served ? "Start the challenge" : "Next lesson";
     else this.next.textContent = "Next";
     patch(this.task, this.challenge());
+    if (tour?.is_served && page.now === this.rows[index]) rememberSlide(tour.lessons[tour.index].name, page.now.key);
     this.next.disabled = isLast && !this.following;
     this.back.disabled = page.now === this.rows[0] && !tour?.index;
   }

@@ -47,6 +47,7 @@ devTools.on("Page.screencastFrame", ({ data, metadata, sessionId }) => {
 await devTools.send("Page.startScreencast", { format: "png" });
 await page.waitForTimeout(2500);
 await pointAt(page.getByRole("button", { name: "broker-0", exact: true }));
+await page.getByRole("button", { name: "broker-0", exact: true }).click();
 await pointAt(page.getByRole("button", { name: "Kill broker-0" }));
 await page.getByRole("button", { name: "Kill broker-0" }).click();
 await page.mouse.move(50, 560, { steps: 20 });

@@ -1,4 +1,4 @@
-// Locates the browser and the `trial` binary for all browser tests. Set `TRIAL` or `CHROMIUM` to override the defaults.
+// Locates the browsers and the `trial` binary for all browser tests. `TRIAL`, `CHROMIUM` and `FIREFOX` override them.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
@@ -6,7 +6,7 @@ import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import axe from "axe-core";
-import { chromium } from "playwright-core";
+import { chromium, firefox } from "playwright-core";
 
 /** The root directory of the repository. */
 export const root = join(import.meta.dirname, "../../..");
@@ -21,17 +21,24 @@ const QUIET = [
   "--disable-sync",
 ];
 
+/** The names under which each browser is installed. */
+const PROGRAMS = { CHROMIUM: ["chromium", "chromium-browser", "google-chrome"], FIREFOX: ["firefox-esr", "firefox"] };
+
 /** Runs `trial` and returns its standard output. @param {string[]} words */
-export const trial = (...words) => execFileSync(command, words, { cwd: root, encoding: "utf8", maxBuffer: 1 << 28 });
+export const trial = (...words) =>
+  execFileSync(command, words, { cwd: root, encoding: "utf8", stdio: "pipe", maxBuffer: 1 << 28 });
 
 /**
  * Starts `trial play` on a free port, and returns its address and a function that stops it.
  * @param {string[]} words
  */
-export async function serve(...words) {
+export const serve = (...words) => serveAsGiven("--port", "0", ...words);
+
+/** Does what `serve` does, with only the given arguments. @param {string[]} words */
+export async function serveAsGiven(...words) {
   const server = spawn(command, ["play", "--no-open", ...words], { cwd: root, stdio: ["ignore", "pipe", "inherit"] });
-  const stop = () => void server.kill();
-  process.on("exit", stop);
+  const stop = async () => void (server.kill() && (await once(server, "exit")));
+  process.on("exit", () => server.kill());
   const [output] = await Promise.race([once(server.stdout, "data"), once(server, "exit")]);
   const address = /http:\S+/.exec(String(output))?.[0];
   assert(address, `trial play has printed no address: ${output}`);
@@ -39,14 +46,43 @@ export async function serve(...words) {
 }
 
 /**
- * Points at a node of the playground, and presses one of its buttons.
+ * Selects a node of the playground, and presses one of its buttons.
  * @param {import("playwright-core").Page} page
  * @param {string} verb
  * @param {string} node
  */
 export async function inject(page, verb, node) {
-  await page.getByRole("button", { name: node, exact: true }).hover();
-  await page.getByRole("button", { name: `${verb} ${node}` }).click();
+  await page.getByRole("button", { name: node, exact: true }).click();
+  await page.getByRole("button", { name: `${verb} ${node}`, exact: true }).click();
+  await page.locator(".actions [aria-disabled=false]").first().waitFor();
+}
+
+/**
+ * Selects a link of the playground, and cuts or heals it.
+ * @param {import("playwright-core").Page} page
+ * @param {"Cut" | "Heal"} verb
+ * @param {string} node
+ * @param {string} peer
+ */
+export async function changeLink(page, verb, node, peer) {
+  await page.getByRole("button", { name: node, exact: true }).click();
+  await page.getByLabel("Link to").selectOption(peer);
+  await page.getByRole("button", { name: `${verb} the link between ${node} and ${peer}` }).click();
+  await page.locator(".actions [aria-disabled=false]").first().waitFor();
+}
+
+/**
+ * Moves the time axis to some seconds after its start, which stops the clock. The run grows on the way.
+ * @param {import("playwright-core").Page} page
+ * @param {number} seconds
+ */
+export async function seek(page, seconds) {
+  const slider = page.getByRole("slider");
+  for (let most; (most = Number(await slider.getAttribute("max"))) < 2 * seconds;) {
+    await slider.fill(String(most));
+    await page.locator(`[type=range]:not([max="${most}"])`).waitFor();
+  }
+  await slider.fill(String(2 * seconds));
 }
 
 /** Returns the links of a diagram that pass through a box. @param {import("playwright-core").Page} page */
@@ -68,8 +104,12 @@ export function linksThroughBoxes(page) {
   });
 }
 
-export function launch() {
-  return chromium.launch({ executablePath: findBrowser(), args: QUIET });
+/** @param {keyof typeof PROGRAMS} name */
+export function launch(name = "CHROMIUM") {
+  const executablePath = findBrowser(name);
+  // This channel drives an unpatched Firefox, through WebDriver BiDi.
+  if (name === "FIREFOX") return firefox.launch({ executablePath, channel: "moz-firefox" });
+  return chromium.launch({ executablePath, args: QUIET });
 }
 
 /**
@@ -88,13 +128,14 @@ export async function accessibilityViolations(page) {
   return found;
 }
 
-function findBrowser() {
-  const given = process.env["CHROMIUM"];
+/** @param {keyof typeof PROGRAMS} browser */
+function findBrowser(browser) {
+  const given = process.env[browser];
   if (given) return given;
   const folders = (process.env["PATH"] ?? "").split(delimiter);
-  const found = ["chromium", "chromium-browser", "google-chrome"]
+  const found = PROGRAMS[browser]
     .flatMap((name) => folders.map((place) => join(place, name)))
     .find((path) => existsSync(path));
-  assert(found, "Chromium is not on PATH: install it, or set CHROMIUM to its path");
+  assert(found, `${PROGRAMS[browser][0]} is not on PATH: install it, or set ${browser} to its path`);
   return found;
 }

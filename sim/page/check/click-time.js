@@ -44,6 +44,7 @@ await slider.fill(
   String(Math.ceil((Number(await slider.getAttribute("max")) * FIVE_MINUTES) / playedSession().lasts_us)),
 );
 await page.getByRole("button", { name: "Play" }).click();
+await page.getByRole("button", { name: "broker-0", exact: true }).click();
 const times = [];
 for (let click = 0; click < CLICKS; click++) {
   await page.waitForTimeout(PAUSE);

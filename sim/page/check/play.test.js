@@ -7,7 +7,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { pathToFileURL } from "node:url";
-import { accessibilityViolations, inject, launch, linksThroughBoxes, root, serve, trial } from "./browser.js";
+import { accessibilityViolations, changeLink, inject, launch, linksThroughBoxes } from "./browser.js";
+import { root, seek, serve, trial } from "./browser.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 
@@ -53,13 +54,6 @@ async function play(fragment = "", options = {}) {
   await page.locator(".node").first().waitFor();
   return page;
 }
-
-/**
- * Moves the time axis to some seconds after its start, which stops the clock.
- * @param {Page} page
- * @param {number} seconds
- */
-const seek = (page, seconds) => page.getByRole("slider").fill(String(2 * seconds));
 
 /** Presses Save, and returns the path of the file. @param {Page} page */
 async function save(page) {
@@ -109,12 +103,11 @@ test("a click kills the leader, a switch plays that again, and the saved file ha
   await page.locator(".card", { hasText: / waited/ }).waitFor();
   const card = await page.locator(".card").innerText();
   const [, seconds] =
-    /kill broker-0[^]*?A write to orders-\d waited (\d+\.\d s)[^]*broker\.session\.timeout\.ms=9000/.exec(card) ?? [];
-  assert.match(
-    trial("why", await save(page), "--failure", "write-wait"),
-    new RegExp(`a write of producer-1 to orders-\\d waited ${seconds}`),
-    card,
-  );
+    /kill broker-0[^]*?A write to orders-0 waited (\d+\.\d s)[^]*broker\.session\.timeout\.ms=9000/.exec(card) ?? [];
+  assert(seconds, card);
+  const why = trial("why", await save(page), "--failure", "write-wait");
+  assert(card.includes(/a write of producer-1 to orders-\d waited (\d+\.\d s)/.exec(why)?.[1] ?? why), card);
+  assert.match(await page.locator(".notice").innerText(), /trial why session.json --failure write-wait/);
 
   // The page asks for a longer run as its clock goes on, so the hash to compare is that of the last run before Save.
   const hashes = await page.evaluateHandle(() => {
@@ -142,31 +135,34 @@ test("the keyboard cuts links and kills, a card names the lost records, and a fa
   const page = await play("#open=challenges/05-acks", { reducedMotion: "reduce" });
   assert.deepEqual(await travellingKinds(page, 1100), []);
   await seek(page, 2);
-  for (const follower of ["broker-1", "broker-2"]) {
-    await page.getByRole("button", { name: `Cut the link between broker-0 and ${follower}` }).press("Enter");
-    await page
-      .getByRole("button", { name: `Heal the link between broker-0 and ${follower}` })
-      .waitFor({ state: "attached" });
-  }
+  await page.getByRole("button", { name: "Play" }).click();
+  await page.getByRole("button", { name: "Freeze" }).click();
+  await seek(page, 2);
+  const press = async (/** @type {string[]} */ ...keys) => {
+    for (const key of keys) await page.keyboard.press(key);
+  };
+  const isReady = () => page.locator(".actions [aria-disabled=false]").first().waitFor();
+  await page.getByRole("button", { name: "broker-0", exact: true }).press("Enter");
+  await press("Tab", "Tab", "ArrowDown", "Tab", "Enter");
+  await page.getByRole("button", { name: "Heal the link between broker-0 and broker-1" }).waitFor();
+  await isReady();
+  await press("Shift+Tab", "ArrowDown", "Tab", "Enter");
+  await page.getByRole("button", { name: "Heal the link between broker-0 and broker-2" }).waitFor();
+  await isReady();
   await seek(page, 5);
-  await page.getByRole("button", { name: "broker-0", exact: true }).focus();
-  await page.keyboard.press("Tab");
-  await page.keyboard.press("Enter");
+  await page.getByRole("button", { name: "broker-0", exact: true }).press("Enter");
+  await press("Tab", "Enter");
   await page.locator(".is-down").waitFor();
   // The loss stays on the card of the leader's crash, although another step precedes it.
   await seek(page, 7);
-  await page.getByRole("button", { name: "Heal the link between broker-0 and broker-1" }).press("Enter");
-  await page.locator(".card", { hasText: "heal" }).waitFor();
+  await changeLink(page, "Heal", "broker-0", "broker-1");
   await seek(page, 20);
   await page.getByText("Solved.").waitFor();
-  await page.locator(".cost.lost").waitFor();
-  assert.deepEqual(await page.locator(".card", { hasText: "kill broker-0" }).locator(".lost .cell").allInnerTexts(), [
-    "#3",
-    "#4",
-    "#5",
-  ]);
+  const crash = page.locator(".card", { has: page.locator("h3", { hasText: "kill broker-0" }) });
+  await crash.locator(".cost.lost").waitFor();
+  assert.deepEqual(await crash.locator(".lost .cell").allInnerTexts(), ["#3", "#4", "#5"]);
   await page.getByLabel("acks").selectOption("all");
-  assert.match(await page.locator(".comparison").innerText(), /Records lost\s+3\s+0/);
+  assert.match(await page.locator(".comparison").innerText(), /Records lost\s+3\s+#3\.\.#5 of orders-0\s+none/);
 
   await seek(page, 20);
   assert.doesNotMatch(await page.locator("body").innerText(), /`/);
@@ -249,7 +245,7 @@ test("the course leads through each lesson to its challenge, and a slide draws t
   const lessons = await page
     .locator(".lessons li > a")
     .evaluateAll((links) => links.map((link) => /** @type {HTMLAnchorElement} */ (link).href));
-  assert.equal(lessons.length, 14);
+  assert.equal(lessons.length, 15);
   for (const [index, address] of lessons.entries()) {
     await page.goto(address);
     if (index === 0) assert.deepEqual(await accessibilityViolations(page), []);
@@ -278,11 +274,11 @@ test("trial view writes the whole tour as one file", async () => {
   const page = await open(pathToFileURL(file).href, { reducedMotion: "reduce" });
   await page.getByText("Contents").click();
   await page.getByRole("link", { name: "The controller replaces a failed leader" }).click();
-  await page.getByText("Lesson 4 of 14").waitFor();
+  await page.getByText("Lesson 4 of 15").waitFor();
   while (!(await page.getByText("trial play challenges/04-failover").isVisible()))
     await page.keyboard.press("ArrowRight");
   await page.getByRole("button", { name: "Next lesson" }).click();
-  await page.getByText("Lesson 5 of 14, screen 1").waitFor();
+  await page.getByText("Lesson 5 of 15, screen 1").waitFor();
   await page.close();
 });
 
@@ -319,17 +315,16 @@ test("the network's faults are offered outside a challenge, and the diagram show
   await seek(page, 0);
   await inject(page, "Kill", "broker-1");
   await page.getByText("Network faults").click();
-  await page.getByLabel("A clicked link").selectOption("answers with resets");
-  await page.getByRole("button", { name: "Cut the link between broker-0 and broker-2" }).press("Enter");
+  await page.getByLabel("A cut link").selectOption("answers with resets");
+  await changeLink(page, "Cut", "broker-0", "broker-2");
   await page.locator(".link-labels", { hasText: "resets" }).waitFor();
-  await page.getByLabel("A restarted broker").selectOption("gets a new address");
-  await page.getByRole("button", { name: "Restart broker-1" }).click();
+  await inject(page, "Restart with a new address:", "broker-1");
   await page.locator(".badge", { hasText: "new address" }).waitFor();
   assert.deepEqual(await accessibilityViolations(page), []);
   await page.close();
   const challenge = await play("#open=challenges/05-acks");
   await seek(challenge, 2);
-  await challenge.getByRole("button", { name: "Cut the link between broker-0 and broker-1" }).press("Enter");
+  await changeLink(challenge, "Cut", "broker-0", "broker-1");
   await challenge.getByRole("button", { name: "Save" }).waitFor();
   assert(await challenge.getByText("Network faults").isHidden());
   await challenge.close();

@@ -240,7 +240,7 @@ test("a click kills a leader, and the saved scenario has the same hash on the co
   await page.getByRole("button", { name: "Hands on" }).click();
   await page.locator(".diagram .cell").first().waitFor({ timeout: 60_000 });
   await inject(page, "Kill", "broker-0");
-  await page.locator(".card", { hasText: "until the controller ends its session" }).waitFor({ timeout: 60_000 });
+  await page.locator(".card", { hasText: "keeps the session of broker-0" }).waitFor({ timeout: 60_000 });
   const [download] = await Promise.all([
     page.waitForEvent("download"),
     page.getByRole("button", { name: "Save" }).click(),
@@ -254,11 +254,11 @@ test("the manual leads to a lesson, and the lesson to its challenge", async () =
   const page = await open("tour.html");
   await page.emulateMedia({ reducedMotion: "reduce" });
   await page.locator("main table a").first().click();
-  await page.getByText("Lesson 1 of 14").waitFor();
+  await page.getByText("Lesson 1 of 15").waitFor();
   while (!(await page.getByText("Your turn").isVisible())) await page.keyboard.press("ArrowRight");
   await page.getByRole("button", { name: "Start the challenge" }).click();
   await page.getByText("Challenge 1").waitFor({ timeout: 60_000 });
   await page.getByRole("link", { name: "Course" }).click();
-  await page.getByRole("link", { name: "Start the first lesson" }).waitFor();
+  await page.getByRole("link", { name: "Continue with lesson 1" }).waitFor();
   await page.close();
 });

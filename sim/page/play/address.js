@@ -84,32 +84,3 @@ export async function unpacked(packed) {
     text += decoder.decode(value, { stream: true });
   }
 }
-
-/** Returns a checksum of a text, by the function FNV-1a. @param {string} text */
-function checksum(text) {
-  let sum = 0x811c9dc5;
-  for (const byte of new TextEncoder().encode(text)) sum = Math.imul(sum ^ byte, 0x01000193);
-  return (sum >>> 0).toString(36);
-}
-
-/**
- * Keeps a learner's session in the URL fragment, so that it survives a reload and can be sent as a link.
- * @param {import("./session.js").Session | null} session null if the learner has done nothing
- * @param {string} text the scenario file
- */
-export function keepSession(session, text) {
-  const words = new URLSearchParams(location.hash.slice(1));
-  words.delete("session");
-  if (session) words.set("session", JSON.stringify({ ...session, checksum: checksum(text) }));
-  history.replaceState(null, "", words.size > 0 ? `#${words}` : location.pathname);
-}
-
-/**
- * Returns the session of the URL fragment, unless the file has been edited since: its steps may be others now.
- * @param {string} text the scenario file
- * @returns {Partial<import("./session.js").Session>}
- */
-export function keptSession(text) {
-  const { checksum: kept, ...session } = JSON.parse(new URLSearchParams(location.hash.slice(1)).get("session") ?? "{}");
-  return kept === undefined || kept === checksum(text) ? session : {};
-}

@@ -1,8 +1,13 @@
 // The cards that say what each fault has cost, up to the moment that the learner sees.
+//
+// A cost stands on the card of each step that `trial why` traces it back to, and of each step that it needs.
 
 import { breakable, few, grouped, h } from "../dom.js";
-import { causeOfRecord, causeOfWait, IN_FLIGHT, periodsOf } from "./causes.js";
+import { partitionsHitBy } from "./partition.js";
+import { IN_FLIGHT, periodsOf } from "./session.js";
 
+/** @typedef {import("./session.js").Action} Action */
+/** @typedef {import("./session.js").Cost} Cost */
 /** @typedef {import("./session.js").ClientWait} ClientWait */
 /** @typedef {import("./session.js").RecordCost} RecordCost */
 
@@ -14,6 +19,8 @@ const MOST_SINGLE = 24;
 const MOST_NAMES = 60;
 /** The number of colours that the style sheet has for parts. */
 const PART_COLOURS = 4;
+/** A second wait of a kind is shown in full if it is longer than the first by this factor. */
+const CLEARLY_LONGER = 1.5;
 
 /** What happened to each kind of record, the worst first. @type {Record<RecordCost["kind"], string>} */
 export const RECORD_FATES = {
@@ -50,12 +57,12 @@ function partsUntil(wait, micros) {
  * Renders a wait with its parts, as far as it has come.
  * @param {ClientWait} wait
  * @param {number} micros
- * @param {string[]} others the further partitions for which a client has waited in the same way
+ * @param {(string | false)[]} remarks
  */
-function waitSection(wait, micros, others) {
+function waitSection(wait, micros, remarks) {
   const lasted = lastedUntil(wait, micros);
   const parts = partsUntil(wait, micros).filter((part) => part.lasted_us >= Math.max(50e3, lasted * LEAST_SHARE));
-  const isOver = lasted === wait.lasted_us;
+  const isOver = lasted === wait.lasted_us && !wait.is_open;
   const subject = wait.kind === "write-wait" ? `A write to ${wait.partition}` : `A record of ${wait.partition}`;
   const object = wait.kind === "write-wait" ? "" : ` for ${wait.waiter}`;
   const items = parts.map(({ text, setting, lasted_us: time }, index) =>
@@ -84,18 +91,22 @@ function waitSection(wait, micros, others) {
       ),
     ),
     items.length > 0 && h("ol", {}, ...items),
-    others.length > 0 && h("small", {}, `Also waiting, but not for longer: ${few(others)}`),
+    ...remarks.map((remark) => remark && h("small", {}, remark)),
   );
 }
 
-/** Names records as the logs draw them: by their value, or else by their offsets. @param {RecordCost[]} records */
-function namesOf(records) {
+/**
+ * Names records as the logs draw them: by their value, or else by their offsets.
+ * @param {RecordCost[]} records
+ * @param {boolean} joins whether consecutive offsets become a range
+ */
+export function namesOf(records, joins) {
   /** @type {{ first: number, last: number }[]} */
   const ranges = [];
   for (const { name, offset, count } of records) {
     if (name !== null || offset === null) continue;
     const previous = ranges.at(-1);
-    if (records.length > MOST_SINGLE && previous?.last === offset - 1) previous.last += count;
+    if (joins && previous?.last === offset - 1) previous.last += count;
     else ranges.push({ first: offset, last: offset + count - 1 });
   }
   return [
@@ -104,22 +115,28 @@ function namesOf(records) {
   ];
 }
 
-/** Renders records to which the same thing has happened. @param {RecordCost[]} records */
-function recordSection(records) {
+/** Returns the number of different records. One can be processed again several times. @param {RecordCost[]} records */
+function distinctCountOf(records) {
+  if (records[0].kind !== "repeated") return countOf(records);
+  return new Set(records.flatMap(({ offset, count }) => Array.from({ length: count }, (_, at) => (offset ?? 0) + at)))
+    .size;
+}
+
+/**
+ * Renders records to which the same thing has happened.
+ * @param {RecordCost[]} records
+ * @param {(string | false)[]} remarks
+ */
+function recordSection(records, remarks) {
   const { kind, partition, reason } = records[0];
-  const count = countOf(records);
-  const names = [...grouped(namesOf(records), (name) => name)].map(([name, same]) =>
+  const count = distinctCountOf(records);
+  const names = [...grouped(namesOf(records, records.length > MOST_SINGLE), (name) => name)].map(([name, same]) =>
     same.length > 1 ? `${name} ×${same.length}` : name,
   );
-  // A record can be processed again more than once.
-  const subject =
-    kind === "repeated"
-      ? `${count === 1 ? "time" : "times"}, a record of ${partition} was`
-      : `${count === 1 ? "record" : "records"} of ${partition}`;
   return h(
     "div",
     { class: `cost ${kind}` },
-    h("p", {}, h("strong", {}, count), ` ${subject} ${RECORD_FATES[kind]}`),
+    h("p", {}, h("strong", {}, count), ` ${count === 1 ? "record" : "records"} of ${partition} ${RECORD_FATES[kind]}`),
     h(
       "p",
       { class: "names" },
@@ -127,70 +144,172 @@ function recordSection(records) {
       names.length > MOST_NAMES && ` and ${names.length - MOST_NAMES} more`,
     ),
     h("small", {}, reason, kind === "lost" && names.length > 0 && ". New records can get their offsets."),
+    ...remarks.map((remark) => remark && h("small", {}, remark)),
   );
 }
 
 /**
- * Renders the longest wait of each kind, and the records.
- * @param {import("./session.js").Costs} costs
- * @param {number} micros
+ * @param {import("./session.js").FailureCost} failure
+ * @param {(string | false)[]} remarks
  */
-function sectionsOf({ waits, records }, micros) {
-  const ofWaits = [...grouped(waits, ({ kind }) => kind).values()].map((same) => {
-    const longest = same.reduce((one, other) => (lastedUntil(other, micros) > lastedUntil(one, micros) ? other : one));
-    const others = new Set(
-      same.map(({ partition }) => partition).filter((partition) => partition !== longest.partition),
+function failureSection({ id, text, is_violation: isViolation }, remarks) {
+  return h(
+    "div",
+    { class: "cost" },
+    h("p", {}, h("b", {}, isViolation ? "A check of Trial fails: " : "Damage: "), text, " ", h("small", {}, id)),
+    ...remarks.map((remark) => remark && h("small", {}, remark)),
+  );
+}
+
+/** The cards at one moment. */
+export class Cards {
+  /**
+   * @param {{
+   *   run: import("../run.js").Run,
+   *   actions: Action[],
+   *   costs: import("./session.js").Costs | null,
+   *   needs: import("./needs.js").Needs,
+   * }} history `costs` is null while they are computed
+   * @param {{ begins: number, micros: number, partition: string }} view
+   *   the start of the time axis, the moment that is shown, and the partition that the page explains
+   */
+  constructor({ run, actions, costs, needs }, { begins, micros, partition }) {
+    this.run = run;
+    this.costs = costs;
+    this.needs = needs;
+    this.micros = micros;
+    this.partition = partition;
+    /** The actions of each step that has a card. */
+    this.steps = grouped(
+      actions.filter(({ at_us: at }) => at >= begins && at <= micros),
+      ({ step }) => step,
     );
-    return waitSection(longest, micros, [...others]);
-  });
-  const worstFirst = Object.keys(RECORD_FATES).flatMap((kind) => records.filter((record) => record.kind === kind));
-  const alike = grouped(worstFirst, ({ kind, partition, reason }) => `${kind} ${partition} ${reason}`);
-  return [...[...alike.values()].map(recordSection), ...ofWaits];
-}
-
-/** The step of each record that was put on a card. It does not change. @type {WeakMap<RecordCost, number>} */
-const CAUSES = new WeakMap();
-
-/**
- * Renders the cards, newest first.
- * @param {{
- *   run: import("../run.js").Run,
- *   actions: import("./session.js").Action[],
- *   costs: import("./session.js").Costs | null,
- * }} history `costs` is null while they are computed
- * @param {{ begins: number, micros: number }} time the start of the time axis, and the moment that is shown
- */
-export function cardsAt({ run, actions, costs }, { begins, micros }) {
-  const steps = grouped(
-    actions.filter(({ at_us: at }) => at >= begins && at <= micros),
-    ({ at_us: at }) => at,
-  );
-  const cardOf = (/** @type {number} */ cause) => (steps.has(cause) ? cause : -Infinity);
-  // A wait that ended before the axis begins is part of the start of the clients.
-  const begun =
-    costs?.waits.filter(
+    // A wait that ended before the axis begins is part of the start of the clients.
+    this.waits = (costs?.waits ?? []).filter(
       ({ began_us: began, lasted_us: lasted }) => began + IN_FLIGHT < micros && began + lasted > begins + IN_FLIGHT,
-    ) ?? [];
-  const waits = grouped(begun, (wait) => cardOf(causeOfWait(wait, actions, micros)));
-  const records = grouped(costs?.records.filter(({ at_us: at }) => at <= micros) ?? [], (record) => {
-    const cause = CAUSES.get(record) ?? causeOfRecord(record, { run, actions, waits: costs?.waits ?? [] });
-    CAUSES.set(record, cause);
-    return cardOf(cause);
-  });
-  const cards = [-Infinity, ...steps.keys()].flatMap((at) => {
-    const sections = sectionsOf({ waits: waits.get(at) ?? [], records: records.get(at) ?? [] }, micros);
-    const own = steps.get(at);
-    if (!own && sections.length === 0) return [];
-    const title = own
-      ? h(
-          "h3",
-          {},
-          own.length > 1 ? `${own[0].text} (and ${own.length - 1} more)` : own[0].text,
-          h("small", {}, `at ${inTenths(at)}`),
-        )
-      : h("h3", {}, "from the start");
-    const nothing = sections.length === 0 && h("small", {}, costs ? "No further cost so far." : "…");
-    return h("article", { class: nothing ? "card calm" : "card" }, title, ...sections, nothing);
-  });
-  return cards.reverse();
+    );
+    this.records = (costs?.records ?? []).filter(({ at_us: at }) => at <= micros);
+    this.failures = (costs?.failures ?? []).filter(({ at_us: at }) => at <= micros);
+    /** For each cost, the steps that it needs. */
+    this.needed = grouped(
+      [...this.steps.keys()].flatMap((step) => needs.of(step).map((need) => ({ ...need, step }))),
+      ({ id }) => id,
+    );
+  }
+
+  /** Returns the steps on whose cards a cost stands at a time. @param {Cost} cost */
+  stepsOf({ id, steps }, micros = this.micros) {
+    const all = [...steps, ...(this.needed.get(id) ?? [])];
+    return all.filter(({ step, from_us: from }) => from <= micros && this.steps.has(step)).map(({ step }) => step);
+  }
+
+  /** @param {number} step */
+  nameOf(step) {
+    const own = this.steps.get(step) ?? [];
+    return own.length > 1 ? `${own[0].text} (and ${own.length - 1} more)` : own[0].text;
+  }
+
+  /**
+   * Says with which other steps a step shares some costs, and what becomes of them without it.
+   * @param {Cost[]} costs
+   * @param {number | null} step
+   */
+  remarksOn(costs, step) {
+    if (step === null) return [];
+    const others = [...new Set(costs.flatMap((cost) => this.stepsOf(cost)))].filter((other) => other !== step);
+    const need = costs.flatMap(({ id }) => this.needed.get(id) ?? []).find((one) => one.step === step);
+    const difference = this.needs.differences.get(step);
+    const isChecked = difference !== undefined && !difference.problem && difference.until_us >= this.micros;
+    const without = need && need.from_us <= this.micros && need.without_us;
+    const names = others.sort((one, other) => one - other).map((other) => `“${this.nameOf(other)}”`);
+    return [
+      others.length > 0 && `Shared with ${few(names)}.`,
+      typeof without === "number" && `Without this step: ${inTenths(without)}.`,
+      isChecked && !need && "The run without this step has this cost too.",
+    ];
+  }
+
+  /**
+   * Renders the waits of one kind: that of the partition which the page explains or the step has hit, and one that is
+   * clearly longer.
+   * @param {ClientWait[]} waits
+   * @param {number | null} step
+   */
+  waitSections(waits, step) {
+    if (waits.length === 0) return [];
+    const lasted = (/** @type {ClientWait} */ wait) => lastedUntil(wait, this.micros);
+    // The order is that of the whole waits, so that a card does not change its subject while they go on.
+    const longestFirst = [...waits].sort((one, other) => other.lasted_us - one.lasted_us);
+    const ofPartitions = [...grouped(longestFirst, ({ partition }) => partition).values()].map(([wait]) => wait);
+    const hit = (this.steps.get(step ?? -1) ?? []).flatMap((action) => partitionsHitBy(this.run, action));
+    const first =
+      ofPartitions.find(({ partition }) => partition === this.partition) ??
+      ofPartitions.find(({ partition }) => hit.includes(partition)) ??
+      ofPartitions[0];
+    const inFull = lasted(ofPartitions[0]) > CLEARLY_LONGER * lasted(first) ? [first, ofPartitions[0]] : [first];
+    const others = ofPartitions
+      .filter((wait) => !inFull.includes(wait))
+      .map((wait) => `${wait.partition} (${inTenths(lasted(wait))})`);
+    return inFull.map((wait) =>
+      waitSection(wait, this.micros, [
+        ...this.remarksOn([wait], step),
+        wait === inFull.at(-1) && others.length > 0 && `Other partitions: ${few(others)}.`,
+      ]),
+    );
+  }
+
+  /** Renders the costs of a step, or with null those of no step. @param {number | null} step */
+  sectionsOf(step) {
+    const isOwn = (/** @type {Cost} */ cost) =>
+      step === null ? this.stepsOf(cost).length === 0 : this.stepsOf(cost).includes(step);
+    const records = this.records.filter(isOwn);
+    const worstFirst = Object.keys(RECORD_FATES).flatMap((kind) => records.filter((record) => record.kind === kind));
+    const alike = grouped(worstFirst, ({ kind, partition, reason }) => `${kind} ${partition} ${reason}`);
+    // A wait that has just begun gets its step with its first long part.
+    const waits = this.waits.filter((wait) => isOwn(wait) && (step !== null || !this.stepsOf(wait, Infinity).length));
+    return [
+      ...[...alike.values()].map((same) => recordSection(same, this.remarksOn(same, step))),
+      ...["write-wait", "read-wait"].flatMap((kind) =>
+        this.waitSections(
+          waits.filter((it) => it.kind === kind),
+          step,
+        ),
+      ),
+      ...this.failures.filter(isOwn).map((failure) => failureSection(failure, this.remarksOn([failure], step))),
+    ];
+  }
+
+  /** Says what is known about a step whose card has no cost. @param {number} step @param {number} at its time */
+  withoutCost(step, at) {
+    const difference = this.needs.differences.get(step);
+    const problem = difference?.problem ?? (difference ? "" : this.needs.problem);
+    if (problem) return `Not judged, because there is no run without this step: ${problem}.`;
+    if (!difference || !this.costs) return "Running the session without this step…";
+    if (difference.needs.length > 0) return "No cost yet.";
+    if (difference.with?.length) return `With this step, and not without it: ${difference.with.join("; ")}.`;
+    if (difference.without) return `Without this step, ${difference.without}.`;
+    const time = difference.until_us >= this.micros ? "so far" : `until ${inTenths(difference.until_us)}`;
+    const { last_send_us: lastSend } = this.costs;
+    const isIdle = lastSend !== null && lastSend < at;
+    const idle = isIdle ? ` No producer has sent a record since ${inTenths(lastSend)}.` : "";
+    return `No cost ${time}: the run without this step has the same harm.${idle}`;
+  }
+
+  /** Renders the cards, newest first. */
+  render() {
+    const cards = [...this.steps].map(([step, [{ at_us: at }]]) => {
+      const sections = this.sectionsOf(step);
+      return h(
+        "article",
+        { class: sections.length > 0 ? "card" : "card calm" },
+        h("h3", {}, this.nameOf(step), h("small", {}, `at ${inTenths(at)}`)),
+        ...sections,
+        sections.length === 0 && h("small", {}, this.withoutCost(step, at)),
+      );
+    });
+    const untraced = this.sectionsOf(null);
+    const title = this.steps.size > 0 ? "not traced to a step" : "from the start";
+    if (untraced.length > 0) cards.unshift(h("article", { class: "card" }, h("h3", {}, title), ...untraced));
+    return cards.reverse();
+  }
 }

@@ -1,31 +1,19 @@
 // The panel of a challenge: its goals as Trial's checks judge them, its hint, and the way on when it is solved.
 
 import { h, patch } from "../dom.js";
-
-/** The key under which the browser stores the names of the solved challenges. */
-const SOLVED = "trial-solved-challenges";
+import { rememberSolved } from "../progress.js";
 
 /** What each state of a goal is called. */
 const STATES = { met: "met", open: "not met yet", failed: "failed" };
 
-/** Returns the names of the challenges that were solved in this browser. @returns {string[]} */
-export function solvedChallenges() {
-  try {
-    return JSON.parse(localStorage.getItem(SOLVED) ?? "[]");
-  } catch {
-    // The browser's settings can forbid storage.
-    return [];
-  }
-}
+/** The first words of each verdict but that of a solved challenge. */
+const HEADINGS = { failed: "Not solved.", refused: "Not solved.", endangered: "Careful.", waiting: "Keep watching." };
 
-/** @param {string} name */
-function rememberSolved(name) {
-  try {
-    localStorage.setItem(SOLVED, JSON.stringify([...new Set([...solvedChallenges(), name])]));
-  } catch {
-    // Only the mark in the table of contents is missing then.
-  }
-}
+/** What the learner can do after a verdict. @type {Record<string, string>} */
+const ADVICE = {
+  failed: "Drag the time axis back and act differently, or start again.",
+  refused: "Do something more, drag the time axis back, or start again.",
+};
 
 export class ChallengePanel {
   /**
@@ -36,12 +24,7 @@ export class ChallengePanel {
   constructor(name, about, challenge) {
     this.name = name;
     this.challenge = challenge;
-    /**
-     * Who has solved the challenge. That lasts while the learner tries its switches.
-     * @type {"learner" | "solution" | null}
-     */
-    this.solvedBy = null;
-    this.goals = h("ul", { class: "goals" });
+    this.goals = h("ol", { class: "goals", tabindex: 0, "aria-label": "Goals" });
     this.result = h("div", { role: "status" });
     const { hint, solution, own_lesson: lesson, most_changes: most } = challenge;
     const help = h(
@@ -53,69 +36,67 @@ export class ChallengePanel {
     const limit =
       most !== null &&
       (most === 1 ? " Changing one switch resets the others." : ` You may change ${most} switches at a time.`);
-    this.element = h(
+    this.task = h(
       "section",
       { class: "challenge" },
-      h("h2", {}, "Your goal"),
+      h("h2", {}, "Your task"),
       h("p", {}, about, limit),
-      this.goals,
-      this.result,
       h("details", {}, h("summary", {}, "Hint"), h("p", {}, hint), help),
     );
-    this.show(null);
-  }
-
-  /** Begins a new attempt. */
-  reset() {
-    this.solvedBy = null;
-    this.show(null);
+    /** The goals and the verdict, which stay in view. */
+    this.standing = [this.goals, this.result];
+    this.withdraw(false, "");
   }
 
   /**
-   * @param {import("./session.js").Judgement | null} judgement
-   * @param {boolean} isSolution whether the judged session is the solution that the learner has asked for
+   * Shows a text in place of the verdict.
+   * @param {boolean} keepsTicks
+   * @param {string} text
    */
-  show(judgement, isSolution = false) {
-    if (judgement?.is_solved && !this.solvedBy) {
-      this.solvedBy = isSolution ? "solution" : "learner";
-      if (!isSolution) rememberSolved(this.name);
-    }
-    const states = this.challenge.goals.map((_, index) =>
-      this.solvedBy ? "met" : (judgement?.goals[index] ?? "open"),
-    );
-    patch(
-      this.goals,
-      this.challenge.goals.map((goal, index) =>
-        h("li", { class: states[index] }, h("i", { role: "img", "aria-label": STATES[states[index]] }), goal),
-      ),
-    );
-    patch(this.result, [this.resultOf(states)]);
+  withdraw(keepsTicks, text = "Judging…") {
+    if (!keepsTicks) this.showGoals([]);
+    patch(this.result, [text && h("p", { class: "verdict" }, text)]);
   }
 
-  /** @param {string[]} states */
-  resultOf(states) {
-    const { lesson, next_lesson: next, number } = this.challenge;
-    if (this.solvedBy) {
-      const onwards = next
-        ? h("a", { class: "primary", href: `../${next.name}.html` }, "Next lesson")
-        : number !== null && h("a", { class: "primary", href: "course.html" }, "Back to the course");
-      return h(
-        "div",
-        { class: "solved" },
-        h("strong", {}, this.solvedBy === "solution" ? "That is one solution." : "Solved."),
-        lesson && h("p", {}, lesson),
-        onwards,
-      );
+  /** @param {import("./session.js").Judgement["goals"]} states */
+  showGoals(states) {
+    const { goals } = this.challenge;
+    const item = (/** @type {string} */ goal, /** @type {number} */ index) => {
+      const state = states[index] ?? "open";
+      const mark = h("i", { role: "img", "aria-label": STATES[state] });
+      return h("li", { class: state }, mark, goals.length > 1 && `${index + 1}. `, goal);
+    };
+    patch(this.goals, goals.map(item));
+  }
+
+  /**
+   * @param {import("./session.js").Judgement} judgement
+   * @param {boolean} isSolution whether the judged session is the solution that the learner has asked for
+   */
+  show({ goals, verdict, text }, isSolution) {
+    this.showGoals(goals);
+    if (verdict === "solved") {
+      if (!isSolution && this.challenge.number !== null) rememberSolved(this.name);
+      patch(this.result, [this.success(isSolution)]);
+    } else if (verdict === "untouched" || isSolution) {
+      patch(this.result, [isSolution && h("p", { class: "verdict" }, "A solution is playing.")]);
+    } else {
+      const advice = verdict in ADVICE && h("small", {}, ADVICE[verdict]);
+      patch(this.result, [h("p", { class: `verdict ${verdict}` }, h("b", {}, HEADINGS[verdict]), ` ${text}`, advice)]);
     }
-    if (states.includes("failed"))
-      return h(
-        "p",
-        { class: "bad" },
-        "A goal has failed. Start again, or drag the time axis back and do something else there: that replaces your later steps.",
-      );
-    return (
-      states.every((state) => state === "met") &&
-      h("p", {}, "All goals are met now, but one of them will not stay so for 30 s.")
+  }
+
+  /** @param {boolean} isSolution */
+  success(isSolution) {
+    const { lesson, next_lesson: next, number } = this.challenge;
+    const onwards = next
+      ? h("a", { class: "primary", href: `../${next.name}.html` }, "Next lesson")
+      : number !== null && h("a", { class: "primary", href: "course.html" }, "Back to the course");
+    return h(
+      "div",
+      { class: "verdict solved" },
+      h("div", { class: "row" }, h("strong", {}, isSolution ? "That is one solution." : "Solved."), onwards),
+      lesson && h("p", {}, lesson),
     );
   }
 }

@@ -1,16 +1,26 @@
 // The outcomes of the same faults before and after a switch was changed, side by side.
 
-import { breakable, h } from "../dom.js";
-import { countOf, inTenths, RECORD_FATES } from "./cards.js";
-import { IN_FLIGHT } from "./causes.js";
-import { beginOf } from "./session.js";
+import { breakable, few, grouped, h, patch } from "../dom.js";
+import { countOf, inTenths, namesOf, RECORD_FATES } from "./cards.js";
+import { messageOf } from "./files.js";
+import { answerTo, attemptOf, IN_FLIGHT, requestOf } from "./session.js";
 
-/** @typedef {{ picture: import("./session.js").Picture, costs: import("./session.js").Costs }} Outcome */
+/**
+ * One of the two runs.
+ * @typedef {{
+ *   era: string,
+ *   switches: import("./session.js").Switch[],
+ *   begins_us: number,
+ *   ends_us: number,
+ *   costs: import("./session.js").Costs,
+ * }} Outcome
+ */
+/** @typedef {{ amount: number, text: string, names?: string[] }} Measured */
 
 /**
  * Renders a row for each switch that differs. A release can change the default of a switch.
- * @param {import("./session.js").Picture} before
- * @param {import("./session.js").Picture} now
+ * @param {Outcome} before
+ * @param {Outcome} now
  */
 function switchRows(before, now) {
   const all = [
@@ -33,20 +43,25 @@ function switchRows(before, now) {
  * Returns the longest wait of a kind, without those of the clients' start.
  * @param {Outcome} outcome
  * @param {string} kind
- * @returns {{ amount: number, text: string }}
+ * @returns {Measured}
  */
-function longestWait({ picture, costs }, kind) {
-  const from = beginOf(picture) + IN_FLIGHT;
+function longestWait({ begins_us: begins, costs }, kind) {
+  const from = begins + IN_FLIGHT;
   const waits = costs.waits.filter((wait) => wait.kind === kind && wait.began_us + wait.lasted_us > from);
   const longest = waits.sort((one, other) => other.lasted_us - one.lasted_us)[0];
   if (!longest) return { amount: 0, text: "under 1 s" };
   return { amount: longest.lasted_us, text: `${longest.is_open ? "over " : ""}${inTenths(longest.lasted_us)}` };
 }
 
-/** @param {Outcome} outcome @param {string} kind */
+/** @param {Outcome} outcome @param {string} kind @returns {Measured} */
 function recordCount({ costs }, kind) {
-  const amount = countOf(costs.records.filter((record) => record.kind === kind));
-  return { amount, text: String(amount) };
+  const records = costs.records.filter((record) => record.kind === kind);
+  const amount = countOf(records);
+  const names = [...grouped(records, ({ partition }) => partition)].flatMap(([partition, own]) => {
+    const listed = few([...new Set(namesOf(own, true))]);
+    return listed ? `${listed} of ${partition}` : [];
+  });
+  return { amount, text: amount > 0 ? String(amount) : "none", names };
 }
 
 /**
@@ -55,11 +70,11 @@ function recordCount({ costs }, kind) {
  * @param {Outcome} now
  * @param {boolean} hasReadWaits whether the waits of readers are measured: there may be none, or only a share group
  */
-export function comparisonOf(before, now, hasReadWaits) {
-  /** @type {[label: string, measure: (outcome: Outcome) => { amount: number, text: string }][]} */
+function tableOf(before, now, hasReadWaits) {
+  /** @type {[label: string, measure: (outcome: Outcome) => Measured][]} */
   const measures = [["Longest wait of a write", (outcome) => longestWait(outcome, "write-wait")]];
   if (hasReadWaits)
-    measures.push(["Longest time from acknowledgement to reading", (outcome) => longestWait(outcome, "read-wait")]);
+    measures.push(["Longest wait of a record for its reader", (outcome) => longestWait(outcome, "read-wait")]);
   for (const [kind, fate] of Object.entries(RECORD_FATES)) {
     const occurs = [before, now].some((outcome) => recordCount(outcome, kind).amount > 0);
     if (occurs || kind === "lost")
@@ -71,8 +86,13 @@ export function comparisonOf(before, now, hasReadWaits) {
   const rows = measures.map(([label, measure]) => {
     const results = [measure(before), measure(now)];
     // A difference of a twentieth is within what the timing of the same faults changes.
-    const cells = results.map(({ amount, text }, index) =>
-      h("td", { class: amount > 1.05 * results[1 - index].amount ? "worse" : undefined }, text),
+    const cells = results.map(({ amount, text, names }, index) =>
+      h(
+        "td",
+        { class: amount > 1.05 * results[1 - index].amount ? "worse" : undefined },
+        h("b", {}, text),
+        names?.length ? h("small", {}, few(names)) : null,
+      ),
     );
     return h("tr", {}, h("th", { scope: "row" }, label), ...cells);
   });
@@ -80,8 +100,49 @@ export function comparisonOf(before, now, hasReadWaits) {
   return h(
     "table",
     { class: "comparison" },
-    h("caption", {}, "Both runs, side by side"),
+    h("caption", {}, `Both runs, until ${inTenths(now.ends_us)}`),
     h("thead", {}, head),
-    h("tbody", {}, ...switchRows(before.picture, now.picture), ...rows),
+    h("tbody", {}, ...switchRows(before, now), ...rows),
   );
+}
+
+export class Comparison {
+  /**
+   * @param {import("./clerk.js").Clerk} clerk
+   * @param {import("./session.js").ScenarioFile} file
+   */
+  constructor(clerk, file) {
+    this.clerk = clerk;
+    this.file = file;
+    this.element = h("section");
+    /** Identifies what is compared. */
+    this.subject = "";
+  }
+
+  /**
+   * Compares a session with its former switches, unless that is shown already.
+   * @param {import("./session.js").Session} session
+   * @param {import("../run.js").Run} run
+   */
+  async show(session, { trace }) {
+    const { before } = session;
+    const subject = before ? attemptOf(session) + JSON.stringify(before) : "";
+    if (subject === this.subject) return;
+    this.subject = subject;
+    patch(this.element, [before && h("p", { class: "empty" }, "Comparing both runs…")]);
+    if (!before) return;
+    const question = {
+      do: "compare",
+      session: requestOf(this.file, session),
+      before: requestOf(this.file, { ...session, ...before }).subject,
+    };
+    const content = await answerTo(this.clerk, question).then(
+      (/** @type {{ sides: Outcome[], remarks: string[] }} */ { sides, remarks }) => [
+        tableOf(sides[0], sides[1], trace.shares.length === 0 && trace.consumers.length > 0),
+        ...remarks.map((remark) => h("p", { class: "finding" }, remark)),
+      ],
+      (error) => [h("p", { class: "finding" }, `The runs cannot be compared: ${messageOf(error)}`)],
+    );
+    if (subject === this.subject) patch(this.element, content);
+  }
 }

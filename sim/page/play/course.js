@@ -1,7 +1,7 @@
 // The table of contents of the course: the lessons of the tour with their challenges, and then all built-in stories.
 
 import { h } from "../dom.js";
-import { solvedChallenges } from "./challenge.js";
+import { lastSlide, solvedChallenges } from "../progress.js";
 import { fetchFile } from "./files.js";
 
 /** @typedef {{ story: string, chapter: string, title: string }} Story */
@@ -30,7 +30,20 @@ function chapterEntry({ name, about }) {
   return h("details", {}, h("summary", {}, h("b", {}, name), `: ${about}`), h("ul", {}, ...links));
 }
 
-const next = lessons.find(({ challenge }) => !solved.includes(challenge.name)) ?? lessons[0];
+/** Renders the link to the slide that was open last, or else to the next lesson whose challenge is not solved. */
+function startLink() {
+  const { lesson, key } = lastSlide();
+  const last = lessons.findIndex(({ name }) => name === lesson);
+  const unsolved = lessons.filter(({ challenge }) => !solved.includes(challenge.name));
+  const next = unsolved.find((one) => lessons.indexOf(one) >= last) ?? unsolved[0] ?? lessons[0];
+  const isBegun = next.name === lesson && unsolved.length > 0;
+  return h(
+    "a",
+    { class: "start", href: `../${next.name}.html${isBegun ? `#${key}` : ""}` },
+    next === lessons[0] && !isBegun ? "Start the first lesson" : `Continue with lesson ${lessons.indexOf(next) + 1}`,
+  );
+}
+
 document.body.append(
   h(
     "main",
@@ -41,15 +54,7 @@ document.body.append(
       {},
       "Each lesson is a few slides. It ends in a running cluster, with a challenge that Trial's checks judge.",
     ),
-    h(
-      "p",
-      {},
-      h(
-        "a",
-        { class: "start", href: `../${next.name}.html` },
-        next === lessons[0] ? "Start the first lesson" : `Continue with lesson ${lessons.indexOf(next) + 1}`,
-      ),
-    ),
+    h("p", {}, startLink()),
     h("ol", { class: "lessons" }, ...lessons.map(lessonEntry)),
     h("h2", {}, "More stories"),
     h("p", {}, "Each one plays in the playground, where you can add your own faults."),

@@ -1,29 +1,26 @@
 // The playground: a running cluster that a learner breaks by hand.
 //
-// Trial has always run the session a little beyond the moment that is shown. The page plays that run. A click or a
+// Trial has always run the session a little beyond the moment that is shown. The page plays that run. A step or a
 // switch makes another session, and the page continues in the run of that one.
 
 import { Run } from "../run.js";
-import { h, patch, prefersReducedMotion, withoutMarks } from "../dom.js";
-import { Diagram } from "../cluster.js";
-import { isGrouped } from "../nodes.js";
-import { MESSAGE_NAMES, signOf, TRAVEL } from "../packets.js";
-import { keepSession } from "./address.js";
-import { Axis } from "./axis.js";
-import { cardsAt, inTenths } from "./cards.js";
+import { h, prefersReducedMotion, withoutMarks } from "../dom.js";
+import { TRAVEL } from "../packets.js";
+import { Board } from "./board.js";
+import { inTenths } from "./cards.js";
 import { ChallengePanel } from "./challenge.js";
 import { Clerk } from "./clerk.js";
-import { comparisonOf } from "./comparison.js";
+import { Comparison } from "./comparison.js";
 import { Details } from "./details.js";
 import { download, messageOf } from "./files.js";
-import { handsAt, instructionFor } from "./hands.js";
-import { NetworkFaults } from "./network.js";
+import { beginEntry, currentEntry, keepSession, keptSession } from "./history.js";
 import { Judge } from "./judge.js";
+import { Needs } from "./needs.js";
 import { newsOf } from "./news.js";
 import { advanceSlowly, countdownFor, episodesOf, REAL_TIME, speedUp } from "./pace.js";
 import { sentenceAt } from "./sentence.js";
-import { answerTo, beginOf, cutAt, freshSession, LOOKAHEAD, originOf, requestOf, withMove } from "./session.js";
-import { RELEASE, Switches } from "./switches.js";
+import { answerTo, attemptOf, beginOf, cutAt, freshSession, LOOKAHEAD, originOf } from "./session.js";
+import { requestOf, withMove, withSwitch } from "./session.js";
 
 /** @typedef {import("./session.js").Session} Session */
 /** @typedef {import("./session.js").Picture} Picture */
@@ -37,21 +34,27 @@ import { RELEASE, Switches } from "./switches.js";
  * @property {import("./news.js").News[]} news
  * @property {import("./session.js").Costs | null} costs null until Trial has computed them
  */
+/**
+ * How the page goes on to another run.
+ * @typedef {object} Transition
+ * @property {number} [near] about the time that will be shown
+ * @property {(picture: Picture) => number} [timeOf] the moment to show. Default: the clock goes on.
+ * @property {boolean} [hasSamePast] whether the run equals the shown one until now, so that its costs still hold
+ * @property {boolean} [erases] whether it lacks something that the learner has done, so that Back must undo it
+ */
 
 /** A run is asked for from this many microseconds before the shown moment, so that its links are known. */
 const BEHIND = 6e6;
 /** The next run is asked for this many microseconds before the shown one ends. */
 const AHEAD = 8e6;
-/** The longest session, in virtual microseconds. Each click runs all of it again. */
-const LONGEST_SESSION = 30 * 60e6;
 /** A switch plays the run again from this many microseconds before the first fault. */
 const LEAD_IN = 1.5e6;
 /** The real time between two drawings of the same event, in milliseconds. */
 const DRAWING_INTERVAL = 100;
-/** A learner is aiming for this many real milliseconds after their pointer has moved over a node. */
+/** A learner is aiming for this many real milliseconds after they have pointed at a node or at the controls. */
 const AIMING = 1500;
-/** The kinds of message in the legend. */
-const LEGEND = ["records", "acknowledgements", "rejections", "fetches", "heartbeats", "requests"];
+/** The clock is not faster than a real one for this many microseconds after a step, so that the next can be timed. */
+const AFTER_STEP = 4e6;
 
 /** Returns the time from which a run is played: shortly before its first fault. @param {Picture} picture */
 function replayTime(picture) {
@@ -65,9 +68,11 @@ function replayTime(picture) {
  * @param {import("./session.js").Costs} costs
  * @param {number} micros
  */
-const costsUntil = ({ waits, records }, micros) => ({
-  waits: waits.filter(({ began_us: at }) => at <= micros),
-  records: records.filter(({ at_us: at }) => at <= micros),
+const costsUntil = (costs, micros) => ({
+  ...costs,
+  waits: costs.waits.filter(({ began_us: at }) => at <= micros),
+  records: costs.records.filter(({ at_us: at }) => at <= micros),
+  failures: costs.failures.filter(({ at_us: at }) => at <= micros),
 });
 
 export class Playground {
@@ -78,8 +83,6 @@ export class Playground {
    */
   constructor(clerk, file, opening) {
     this.clerk = clerk;
-    /** Judges and compares, so that a click never waits for that. */
-    this.secondClerk = new Clerk();
     this.file = file;
     this.opening = opening;
     /** @type {Shown | null} */
@@ -88,91 +91,45 @@ export class Playground {
     this.micros = 0;
     this.seen = 0;
     this.isPlaying = true;
+    /** Whether the learner has pressed Freeze. A step starts a clock that stands for another reason. */
+    this.isFrozen = false;
     /** The learner's actions that have not been carried out yet. They run one after the other. @type {Promise<void>} */
-    this.actions = Promise.resolve();
+    this.queue = Promise.resolve();
     this.pendingActions = 0;
-    /** Whether the clock stands until the run of an action has arrived. */
-    this.isHeld = false;
+    /** What the page says while the clock stands for the run of an action. It is empty at other times. */
+    this.awaited = "";
     /** Whether a longer run could not be had. It is not asked for again until the learner acts. */
     this.isStuck = false;
-    /** The real time until which the learner is aiming at a node. */
+    /** The real time until which the learner is aiming. */
     this.aimsUntil = 0;
-    /** The values of the switches before their latest change. @type {Pick<Session, "era" | "set"> | null} */
-    this.before = null;
-    this.partition = "";
     /** What the last drawing has shown. */
     this.drawn = { event: -1, at: 0, speedUp: 0 };
 
-    this.sentence = h("p", { class: "sentence", role: "status" });
-    this.notice = h("p", { class: "notice", role: "alert", hidden: true });
-    this.timers = h("div", { class: "timers" });
-    this.instruction = h("p", { class: "instruction" });
-    this.caption = h("span");
-    this.diagram = new Diagram();
-    this.playButton = h("button", { type: "button", class: "primary", "data-do": "play" });
-    this.clock = h("span", { class: "clock" });
-    this.axis = new Axis((micros) => this.seek(micros));
-    this.switches = new Switches(opening.releases, (name, value) => this.enqueue(() => this.changeSwitch(name, value)));
-    this.network = new NetworkFaults(!opening.challenge);
-    this.challenge = opening.challenge && new ChallengePanel(file.name, opening.about, opening.challenge);
-    this.comparison = h("section");
-    this.judge = new Judge(this.secondClerk, this.challenge);
-    this.cards = h("div", { class: "cards" });
-    this.keeping = h(
-      "span",
-      { class: "row" },
-      h("button", { type: "button", "data-do": "save" }, "Save"),
-      h("button", { type: "button", "data-do": "reset" }, "Start again"),
+    // A step never waits for a judgement or a comparison.
+    const secondClerk = new Clerk();
+    const challenge = opening.challenge && new ChallengePanel(file.name, opening.about, opening.challenge);
+    this.judge = challenge && new Judge(secondClerk, file, challenge);
+    this.comparison = new Comparison(secondClerk, file);
+    this.needs = new Needs(() => this.draw());
+    this.board = new Board(
+      opening,
+      { challenge, comparison: this.comparison.element },
+      {
+        onSeek: (micros) => this.seek(micros),
+        onSwitch: (name, value) => this.enqueue(`Running with ${name} ${value}…`, () => this.changeSwitch(name, value)),
+        onChoice: () => this.draw(),
+      },
     );
+    this.notice = this.board.notice;
     this.details = new Details();
     this.detailsButton = h("button", { type: "button", "data-do": "details", "aria-pressed": "false" }, "Details");
-    this.board = h("div", { class: "board" }, this.stage(), this.sidebar());
   }
 
-  stage() {
-    const legend = LEGEND.map((kind) => h("span", {}, signOf(kind), MESSAGE_NAMES[kind]));
-    return h(
-      "section",
-      { class: "stage", "aria-label": "The cluster" },
-      this.sentence,
-      this.timers,
-      h("div", { class: "canvas" }, this.diagram.element, this.instruction),
-      h(
-        "p",
-        { class: "legend" },
-        ...legend,
-        h("span", {}, h("i", { class: "mark" }), "high watermark"),
-        h("span", {}, "ISR: in-sync replicas"),
-        this.caption,
-      ),
-      h("div", { class: "transport" }, this.playButton, this.clock, this.axis.element),
-    );
-  }
-
-  sidebar() {
-    const costs = h(
-      "section",
-      {},
-      h("div", { class: "row" }, h("h2", {}, "What it cost"), this.keeping),
-      this.judge.element,
-      this.cards,
-    );
-    return h(
-      "div",
-      { class: "sidebar" },
-      this.challenge?.element,
-      this.switches.element,
-      this.network.element,
-      this.notice,
-      this.comparison,
-      costs,
-    );
-  }
-
-  /** Shows the page, and starts its clock. @param {Partial<Session>} linked the session that the address has */
-  async begin(linked) {
+  /** Shows the page with the session of its address, and starts its clock. */
+  async begin() {
     const { title, challenge, notes } = this.opening;
-    await this.load({ ...freshSession(this.opening), ...linked }, { near: 0, timeOf: replayTime });
+    this.notice.say(notes.join(" "), "plain");
+    await this.loadAddress();
     document.title = withoutMarks(title);
     const label =
       challenge && h("span", { class: "label" }, challenge.number ? `Challenge ${challenge.number}` : "Challenge");
@@ -184,16 +141,14 @@ export class Playground {
       h("a", { href: "course.html" }, "Course"),
       this.detailsButton,
     );
-    document.body.replaceChildren(header, h("main", {}, this.board, this.details.element));
-    this.say(notes.join(" "), "plain");
+    document.body.replaceChildren(header, h("main", {}, this.board.element, this.details.element));
     this.setPlaying(true);
-    addEventListener("click", ({ target }) => this.click(target));
+    addEventListener("click", (event) => this.click(event));
     addEventListener("keydown", (event) => this.key(event));
-    this.diagram.tiers.addEventListener("pointermove", ({ target }) => {
-      if (target instanceof Element && target.closest(".is-up:has(.buttons)"))
-        this.aimsUntil = performance.now() + AIMING;
-    });
-    this.diagram.tiers.addEventListener("pointerover", () => this.draw());
+    const aim = (/** @type {Event} */ { target }) => {
+      if (target instanceof Element && target.closest(".node, .actions")) this.aimsUntil = performance.now() + AIMING;
+    };
+    ["pointermove", "pointerdown", "keyup"].forEach((kind) => addEventListener(kind, aim));
     addEventListener("resize", () => this.draw());
     let before = performance.now();
     const frame = (/** @type {number} */ now) => {
@@ -203,13 +158,7 @@ export class Playground {
       requestAnimationFrame(frame);
     };
     requestAnimationFrame(frame);
-    this.judge.keepJudging(() => {
-      const { session, picture } = this.current;
-      return {
-        request: requestOf(this.file, cutAt(session, picture, this.micros)),
-        isSolution: session.is_solution ?? false,
-      };
-    });
+    this.judge?.keepJudging(() => cutAt(this.current.session, this.current.picture, this.micros));
   }
 
   /** The run that is shown. */
@@ -218,16 +167,43 @@ export class Playground {
     return this.shown;
   }
 
+  /** Shows the session of the address. If that cannot be played, it stays in the previous entry of the history. */
+  async loadAddress() {
+    const fresh = freshSession(this.opening);
+    const { micros } = currentEntry();
+    try {
+      const { session, isOfOtherText } = keptSession(this.file.text);
+      await this.load({ ...fresh, ...session }, { near: micros ?? 0, timeOf: (it) => micros ?? replayTime(it) });
+      if (isOfOtherText)
+        this.notice.say("These steps were made with another text of the file. They play on the present one.", "plain");
+    } catch (error) {
+      await this.load(fresh, { near: 0, timeOf: replayTime, erases: true });
+      this.notice.say(`The steps in the address cannot be played: ${messageOf(error)}. Back returns to that address.`);
+    }
+  }
+
+  /** Follows the browser's Back and Forward. */
+  onAddress() {
+    this.enqueue("Returning…", async () => {
+      const hadDetails = !this.details.element.hidden;
+      const { hasDetails = false } = currentEntry();
+      if (hasDetails || hadDetails) {
+        await this.showDetails(hasDetails);
+        return;
+      }
+      this.notice.say("");
+      await this.loadAddress();
+    });
+  }
+
   /**
    * Runs a session, and shows it. The promise ends when its picture is shown; its costs follow.
    * @param {Session} session
-   * @param {object} options
-   * @param {number} [options.near] about the time that will be shown
-   * @param {(picture: Picture) => number} [options.timeOf] the moment to show. Default: the clock goes on.
-   * @param {boolean} [options.hasSamePast] whether the run equals the shown one until now, so that its costs still hold
+   * @param {Transition} transition
    * @returns {Promise<void>}
    */
-  load(session, { near = this.micros, timeOf, hasSamePast = false }) {
+  load(session, transition) {
+    const { near = this.micros, timeOf, hasSamePast } = transition;
     return new Promise((resolve, reject) => {
       /** @type {Shown | undefined} */
       let shown;
@@ -237,40 +213,40 @@ export class Playground {
         // A fault changes the future, and a longer run does not.
         const costs = known && timeOf ? costsUntil(known, this.micros) : known;
         shown = { session, picture, run, episodes: episodesOf(run), news: newsOf(run, picture, costs), costs };
-        this.show(shown, timeOf?.(picture));
+        this.show(shown, transition);
         resolve();
       };
-      const question = {
-        do: "play",
-        session: requestOf(this.file, session),
-        from_us: Math.max(0, Math.floor(near - BEHIND)),
-      };
+      const request = requestOf(this.file, session);
+      const question = { do: "play", session: request, from_us: Math.max(0, Math.floor(near - BEHIND)) };
       answerTo(this.clerk, question, onPicture).then(
         (costs) => shown && this.onCosts(shown, costs),
-        (error) => (shown ? this.say(messageOf(error)) : reject(error)),
+        (error) => (shown ? this.notice.say(messageOf(error)) : reject(error)),
       );
     });
   }
 
-  /**
-   * @param {Shown} shown
-   * @param {number | undefined} micros
-   */
-  show(shown, micros) {
-    this.shown = shown;
-    if (micros !== undefined) {
-      this.micros = micros;
-      this.seen = micros;
-      this.diagram.packets.clear();
+  /** @param {Shown} shown @param {Transition} transition */
+  show(shown, { timeOf, hasSamePast = false, erases = false }) {
+    const { session, picture, run } = shown;
+    if (erases) beginEntry(this.micros);
+    if (timeOf) {
+      const past = hasSamePast ? this.current.picture.actions.filter(({ at_us: at }) => at <= this.micros) : [];
+      this.needs.beginAttempt(
+        past.map(({ step }) => step),
+        this.micros,
+      );
+      this.micros = Math.min(timeOf(picture), run.ends);
+      this.seen = this.micros;
+      this.board.diagram.packets.clear();
+      this.judge?.onChange(hasSamePast);
     }
-    this.partition ||= shown.run.trace.partitions[0]?.name ?? "";
-    this.switches.show(shown.picture);
-    const { era, set, keeps, moves } = shown.session;
-    const isFresh =
-      era === this.opening.era && keeps === this.opening.keeps && moves.length === 0 && Object.keys(set).length === 0;
-    keepSession(isFresh ? null : shown.session, this.file.text);
-    this.keeping.hidden = isFresh && shown.picture.actions.every(({ at_us: at }) => at < beginOf(shown.picture));
-    this.network.show(!this.keeping.hidden);
+    this.shown = shown;
+    const hasActed = attemptOf(session) !== attemptOf(freshSession(this.opening));
+    // A session that has all steps of the file also has those that an edit adds.
+    const keeps = session.keeps === this.opening.keeps ? undefined : session.keeps;
+    keepSession(hasActed ? { ...session, keeps } : null, this.file.text);
+    this.board.showSession(shown, hasActed);
+    this.comparison.show(session, run);
     this.draw();
   }
 
@@ -281,113 +257,86 @@ export class Playground {
   onCosts(shown, costs) {
     shown.costs = costs;
     shown.news = newsOf(shown.run, shown.picture, costs);
-    // Only one partition's log is drawn in a large cluster. It is the one that suffers most.
-    const longest = [...costs.waits].sort((one, other) => other.lasted_us - one.lasted_us);
-    const names = [...costs.records.filter(({ kind }) => kind === "lost"), ...longest].map(
-      ({ partition }) => partition,
-    );
-    this.partition =
-      names.find((name) => shown.run.trace.partitions.some((partition) => partition.name === name)) ?? this.partition;
     this.draw();
-    this.compare(shown, costs).catch((error) => this.say(`The faults cannot be compared: ${messageOf(error)}`));
-  }
-
-  /**
-   * Plays the faults of a run with the former values of the switches, and shows both outcomes.
-   * @param {Shown} shown
-   * @param {import("./session.js").Costs} costs
-   */
-  async compare({ session, picture, run }, costs) {
-    const { before } = this;
-    if (!before) return;
-    /** @type {Picture[]} */
-    const pictures = [];
-    const question = { do: "play", session: requestOf(this.file, { ...session, ...before }) };
-    const otherCosts = await answerTo(this.secondClerk, question, (other) => pictures.push(other));
-    if (this.before !== before) return;
-    patch(this.comparison, [
-      comparisonOf(
-        { picture: pictures[0], costs: otherCosts },
-        { picture, costs },
-        run.trace.shares.length === 0 && run.trace.consumers.length > 0,
-      ),
-    ]);
+    if (shown === this.shown && shown.picture.actions.length > 0) this.needs.check(requestOf(this.file, shown.session));
   }
 
   /**
    * Carries out an action after the earlier ones. If it fails, the page says why and stays as it was.
+   * @param {string} awaited what the page says meanwhile. Without that, the clock goes on.
    * @param {() => Promise<void>} action
    */
-  enqueue(action, holdsClock = true) {
+  enqueue(awaited, action) {
     this.pendingActions++;
-    this.isHeld ||= holdsClock;
+    this.awaited = awaited || this.awaited;
     this.isStuck = false;
     const fail = (/** @type {unknown} */ error) => {
-      this.say(messageOf(error));
-      this.switches.show(this.current.picture);
-      this.isStuck = !holdsClock;
+      this.notice.say(messageOf(error));
+      this.board.switches.show(this.current.picture);
+      this.isStuck = !awaited;
       if (this.isStuck) this.setPlaying(false);
     };
-    this.actions = this.actions
-      .then(action)
-      .catch(fail)
-      .finally(() => {
-        this.pendingActions--;
-        this.isHeld &&= this.pendingActions > 0;
-      });
+    const finish = () => {
+      this.pendingActions--;
+      if (this.pendingActions === 0) this.awaited = "";
+      this.draw();
+    };
+    this.queue = this.queue.then(action).catch(fail).finally(finish);
+    this.draw();
+    return this.queue;
   }
 
   /** Injects a fault at the shown moment. It replaces all later ones. @param {object[]} steps */
-  async inject(...steps) {
+  async inject(steps) {
     const { session, picture } = this.current;
     const past = cutAt(session, picture, this.micros);
-    this.say("");
-    await this.load(withMove(past, steps), { timeOf: (next) => originOf(next) + past.lasts_us, hasSamePast: true });
+    const ofFile = picture.actions.filter(({ step }) => step >= past.keeps && step < session.keeps);
+    const erased = session.moves.length - past.moves.length + new Set(ofFile.map(({ step }) => step)).size;
+    const timeOf = (/** @type {Picture} */ next) => originOf(next) + past.lasts_us;
+    await this.load(withMove(past, steps), { timeOf, hasSamePast: true, erases: erased > 0 });
+    const words = `This step replaces the ${erased === 1 ? "step" : `${erased} steps`} after ${inTenths(this.micros)}.`;
+    this.notice.say(erased > 0 ? words : "", "erased");
+    if (!this.isFrozen) this.setPlaying(true);
   }
 
   /** @param {string} name @param {string} value */
   async changeSwitch(name, value) {
-    const { session, picture } = this.current;
+    const { session, picture, costs } = this.current;
     const isLimited = this.opening.challenge?.most_changes === 1;
-    const base = isLimited ? { ...session, era: this.opening.era, set: {} } : session;
-    const set = { ...base.set, [name]: value };
-    if (name === RELEASE || value === (picture.switches.find((one) => one.name === name)?.in_file ?? ""))
-      delete set[name];
-    const next = { ...base, era: name === RELEASE ? value : base.era, set };
-    const hasPast = picture.actions.length > 0 || Boolean(this.current.costs?.records.length);
+    const base = isLimited ? { ...session, era: this.opening.era, set: {}, before: undefined } : session;
+    const isAsInFile = value === (picture.switches.find((one) => one.name === name)?.in_file ?? "");
+    const next = withSwitch(base, { name, value, isAsInFile });
+    const hasPast = picture.actions.length > 0 || Boolean(costs?.records.length);
+    const isCompared = hasPast && attemptOf(next) !== attemptOf(base);
     const offset = Math.max(0, this.micros - originOf(picture));
     const time = hasPast
       ? { near: replayTime(picture), timeOf: replayTime }
       : { timeOf: (/** @type {Picture} */ other) => originOf(other) + offset };
-    await this.load(next, time).catch((error) => {
+    await this.load(isCompared ? next : { ...next, before: undefined }, time).catch((error) => {
       throw new Error(`This run cannot be played with ${name} ${value}: ${messageOf(error)}`);
     });
-    const isChanged = next.era !== base.era || JSON.stringify(next.set) !== JSON.stringify(base.set);
-    this.before = hasPast && isChanged ? { era: base.era, set: base.set } : null;
-    patch(this.comparison, []);
-    this.say(hasPast ? `The same run plays again, with ${name} ${value}.` : "", "plain");
+    const missed = this.current.picture.missed.filter((sentence) => !picture.missed.includes(sentence));
+    this.notice.say(
+      hasPast ? [`The steps play again, with ${name} ${value}.`, ...missed.slice(0, 1)].join(" ") : "",
+      "plain",
+    );
     this.setPlaying(true);
   }
 
-  /** Plays a session from its start, without a comparison. @param {Session} session */
+  /** Replaces the session, and plays the new one from its start. @param {Session} session */
   async restart(session) {
-    this.before = null;
-    patch(this.comparison, []);
-    this.say("");
-    await this.load(session, { near: beginOf(this.current.picture), timeOf: replayTime });
-    this.judge.beginAttempt();
+    const own = this.current.session;
+    const erases = !own.is_solution && attemptOf(own) !== attemptOf(freshSession(this.opening));
+    await this.load(session, { near: beginOf(this.current.picture), timeOf: replayTime, erases });
+    this.notice.say(erases ? "Your steps and switches are put aside." : "", "erased");
     this.setPlaying(true);
   }
 
   async showSolution() {
-    const solution = this.challenge?.challenge.solution;
-    if (solution)
-      await this.restart({
-        ...freshSession(this.opening),
-        ...solution,
-        era: solution.era ?? this.opening.era,
-        is_solution: true,
-      });
+    const solution = this.opening.challenge?.solution;
+    if (!solution) return;
+    const era = solution.era ?? this.opening.era;
+    await this.restart({ ...freshSession(this.opening), ...solution, era, is_solution: true });
   }
 
   /** Returns the session as a scenario file. @returns {Promise<{ text: string, hash: string }>} */
@@ -398,64 +347,90 @@ export class Playground {
   async save() {
     const { text, hash } = await this.saved();
     download("session.json", text, "application/json");
-    this.say(`Saved. \`trial run session.json\` replays this run, with the hash \`${hash}\`.`, "done");
+    const kinds = ["write-wait", "read-wait"].filter((kind) =>
+      this.current.costs?.waits.some((it) => it.kind === kind),
+    );
+    const why =
+      kinds.length > 0 ? ` \`trial why session.json --failure ${kinds[0]}\` explains the longest such wait.` : "";
+    this.notice.say(`Saved. \`trial run session.json\` replays this run, with the hash \`${hash}\`.${why}`, "done");
   }
 
+  /** The details have their own entry in the history, so that Back closes them. */
   async toggleDetails() {
-    const opens = this.details.element.hidden;
+    if (!this.details.element.hidden) {
+      history.back();
+      return;
+    }
+    await this.showDetails(true);
+    beginEntry(this.micros, { hasDetails: true });
+  }
+
+  /** @param {boolean} opens */
+  async showDetails(opens) {
     if (opens)
       await this.details.show(this.clerk, { name: "session.json", text: (await this.saved()).text }, this.micros);
     this.details.element.hidden = !opens;
-    this.board.hidden = opens;
+    this.board.element.hidden = opens;
     this.detailsButton.setAttribute("aria-pressed", String(opens));
     this.setPlaying(!opens);
   }
 
-  /** @param {EventTarget | null} target */
-  click(target) {
-    if (!(target instanceof Element)) return;
-    const element = target.closest("[data-do]");
-    const value = element?.getAttribute("data-value") ?? "";
-    /** @type {Record<string, () => void>} */
-    const actions = {
-      play: () => this.setPlaying(!this.isPlaying),
-      step: () => this.enqueue(() => this.inject(...this.network.stepsOfButton(this.context, JSON.parse(value)))),
-      link: () => this.enqueue(() => this.inject(this.network.stepOfLink(this.context, value.split(":").map(Number)))),
-      // A touch screen cannot point, and some browsers do not focus a button that is clicked.
-      node: () => element?.querySelector("button")?.focus(),
-      save: () => this.enqueue(() => this.save()),
-      reset: () => this.enqueue(() => this.restart(freshSession(this.opening))),
-      solution: () => this.enqueue(() => this.showSolution()),
-      details: () => this.enqueue(() => this.toggleDetails()),
+  /** @param {MouseEvent} event */
+  click(event) {
+    const element = event.target instanceof Element ? event.target.closest("[data-do]") : null;
+    // The second click of a double click would hit whatever the first has put under the pointer.
+    if (!element || event.detail > 1) return;
+    const value = element.getAttribute("data-value") ?? "";
+    const { actions, diagram, costs } = this.board;
+    const takeStep = () => {
+      const name = element.getAttribute("aria-label") ?? element.textContent;
+      return this.enqueue(`${name}…`, () => this.inject(JSON.parse(value)));
     };
-    actions[element?.getAttribute("data-do") ?? ""]?.();
+    /** @type {Record<string, () => void>} */
+    const handlers = {
+      play: () => this.togglePlaying(),
+      node: () => {
+        actions.selectInDiagram(this.context, [Number(value)]);
+        // A click without a count is a key.
+        if (event.detail === 0) actions.nodes.focus();
+      },
+      link: () => {
+        const ends = diagram.links.nearest(event);
+        if (ends) actions.selectInDiagram(this.context, ends);
+      },
+      step: () => actions.once(takeStep),
+      cards: () => costs.scrollIntoView(),
+      undo: () => history.back(),
+      dismiss: () => this.notice.say(""),
+      save: () => this.enqueue("Saving…", () => this.save()),
+      reset: () => this.enqueue("Starting again…", () => this.restart(freshSession(this.opening))),
+      solution: () => this.enqueue("Starting a solution…", () => this.showSolution()),
+      details: () => this.enqueue("Running the session with all details…", () => this.toggleDetails()),
+    };
+    handlers[element.getAttribute("data-do") ?? ""]?.();
   }
 
   /** @param {KeyboardEvent} event */
   key(event) {
     const { target, key } = event;
     if (!(target instanceof Element) || event.ctrlKey || event.metaKey || event.altKey) return;
-    // A link of the diagram is not a native button.
-    if (target.matches("g") && (key === "Enter" || key === " ")) this.click(target);
-    else if (key === " " && target.matches("body, [type=range]") && !this.board.hidden)
-      this.setPlaying(!this.isPlaying);
-    else return;
+    if (key !== " " || !target.matches("body, [type=range]") || this.board.element.hidden) return;
+    this.togglePlaying();
     event.preventDefault();
   }
 
-  /** Shows a message, or hides it if the text is empty. @param {string} text */
-  say(text, kind = "") {
-    patch(this.notice, [text]);
-    this.notice.className = `notice ${kind}`;
-    this.notice.hidden = !text;
+  togglePlaying() {
+    this.setPlaying(!this.isPlaying);
+    this.isFrozen = !this.isPlaying;
   }
 
   /** @param {boolean} isPlaying */
   setPlaying(isPlaying) {
     this.isPlaying = isPlaying;
+    this.isFrozen &&= !isPlaying;
     this.isStuck &&= !isPlaying;
-    this.playButton.textContent = isPlaying ? "Freeze" : "Play";
-    this.diagram.packets.setMoving(isPlaying);
+    this.board.playButton.textContent = isPlaying ? "Freeze" : "Play";
+    this.board.diagram.packets.setMoving(isPlaying);
     this.draw();
   }
 
@@ -463,7 +438,8 @@ export class Playground {
   seek(micros) {
     this.micros = Math.min(micros, this.current.run.ends);
     this.seen = Math.max(this.seen, this.micros);
-    this.diagram.packets.clear();
+    this.board.diagram.packets.clear();
+    this.judge?.onChange(false);
     this.setPlaying(false);
   }
 
@@ -471,21 +447,18 @@ export class Playground {
   keepCovered() {
     const { session, picture, run } = this.current;
     const [from, until] = picture.window_us;
-    const isEnding = this.micros > run.ends - AHEAD && session.lasts_us < LONGEST_SESSION;
+    const isEnding = this.micros > run.ends - AHEAD && session.lasts_us < this.opening.longest_us;
     const isOutside = this.micros < from || (this.micros > until - AHEAD && until < run.ends);
-    if (this.pendingActions > 0 || this.isStuck || !(isOutside || (isEnding && this.isPlaying))) return;
-    this.enqueue(
-      () =>
-        this.load(isEnding ? { ...session, lasts_us: session.lasts_us + LOOKAHEAD } : session, { hasSamePast: true }),
-      false,
-    );
+    if (this.pendingActions > 0 || this.isStuck || !(isOutside || isEnding)) return;
+    const next = isEnding ? { ...session, lasts_us: session.lasts_us + LOOKAHEAD } : session;
+    this.enqueue("", () => this.load(next, { hasSamePast: true }));
   }
 
   /** @param {number} elapsed the real milliseconds since the last frame */
   advance(elapsed) {
     this.keepCovered();
-    if (!this.isPlaying || this.isHeld) return;
-    const { run, episodes, picture } = this.current;
+    if (!this.isPlaying || this.awaited) return;
+    const { run, episodes, picture, session } = this.current;
     const since = run.eventAt(this.micros);
     const factor = this.drawn.speedUp;
     const isEven = factor > 0 || prefersReducedMotion();
@@ -496,87 +469,47 @@ export class Playground {
     this.seen = Math.max(this.seen, this.micros);
     const event = run.eventAt(this.micros);
     if (event !== this.drawn.event || performance.now() - this.drawn.at >= DRAWING_INTERVAL) this.draw();
-    this.diagram.packets.sendRecent(this.context, since, () => travel);
-    if (this.micros >= run.ends && this.current.session.lasts_us >= LONGEST_SESSION) {
-      this.say(`A session ends after ${LONGEST_SESSION / 60e6} minutes. Go back in time, or start again.`);
+    this.board.diagram.packets.sendRecent({ run, event }, since, () => travel);
+    const longest = this.opening.longest_us;
+    if (this.micros >= run.ends && session.lasts_us >= longest) {
+      this.notice.say(`A session ends after ${longest / 60e6} minutes. Go back in time, or start again.`);
       this.setPlaying(false);
     }
   }
 
-  /** @returns {import("../run.js").ViewContext} */
   get context() {
-    const { run, picture } = this.current;
-    const event = run.eventAt(this.micros);
-    const partition = run.trace.partitions.find(({ name }) => name === this.partition);
-    const cells = Math.max(
-      2,
-      Math.min(6, Math.floor(this.diagram.element.clientWidth / run.ofKind("broker").length / 64)),
-    );
-    const hands = handsAt(this.opening, run, event, picture.actions);
-    // A batch that was added or removed stands out for a moment.
-    const since = run.eventAt(this.micros - 300e3);
-    return {
-      run,
-      event,
-      micros: this.micros,
-      since,
-      meant: new Set(),
-      draws: (part) => part !== "offsets",
-      partition,
-      group: undefined,
-      record: undefined,
-      cells,
-      hands,
-    };
+    return this.board.contextAt(this.current, this.micros);
+  }
+
+  /**
+   * Returns by which factor the clock is faster than a real one, or 0 if it slows down for each record.
+   * @param {import("./sentence.js").Sentence} sentence
+   * @param {{ ends_us: number, length_us: number } | undefined} timer
+   */
+  paceOf(sentence, timer) {
+    const { session, picture } = this.current;
+    const latest = picture.actions.findLast(({ at_us: at }) => at <= this.micros && at >= beginOf(picture));
+    if (latest && this.micros < latest.at_us + AFTER_STEP) return 1;
+    const isWaiting = sentence.kind === "wait" || (sentence.kind === "state" && timer !== undefined);
+    // The clock does not hurry before the learner has had the chance to act, or while they aim.
+    const isFirstMoveDue = this.opening.challenge && this.opening.faults.length > 0 && session.moves.length === 0;
+    if (!isWaiting || isFirstMoveDue) return 0;
+    return performance.now() < this.aimsUntil ? 1 : speedUp(timer, this.micros);
   }
 
   draw() {
-    if (!this.shown || !this.board.isConnected || this.board.hidden) return;
-    const { context, micros } = this;
-    const { session, picture, run, news, costs } = this.current;
-    const begins = Math.min(beginOf(picture), micros);
-    const { actions } = picture;
-    const sentence = sentenceAt(context, { news, costs, actions });
+    if (!this.shown || !this.board.element.isConnected || this.board.element.hidden) return;
+    const { context } = this;
+    const { picture, news, costs } = this.shown;
+    const sentence = sentenceAt(context, { news, costs, actions: picture.actions });
     const timer = countdownFor(context, sentence);
-    const isWaiting = sentence.kind === "wait" || (sentence.kind === "state" && timer !== undefined);
-    // The clock does not hurry before the learner has had the chance to act, or while they aim.
-    const isFirstMoveDue = this.challenge !== null && this.opening.faults.length > 0 && session.moves.length === 0;
-    let factor = isWaiting && !isFirstMoveDue ? speedUp(timer, micros) : 0;
-    if (performance.now() < this.aimsUntil) factor = Math.min(factor, 1);
+    const factor = this.paceOf(sentence, timer);
     this.drawn = { event: context.event, at: performance.now(), speedUp: factor };
-
-    patch(this.sentence, [sentence.text]);
-    patch(this.timers, [
-      timer?.element,
-      factor > 1 && this.isPlaying && h("span", { class: "faster" }, `▸▸ ${factor}× as fast`),
-    ]);
-    patch(this.clock, [inTenths(micros)]);
-    this.axis.show({ begins, ends: run.ends, micros, seen: this.seen }, actions, costs);
-    const cards = cardsAt({ run, actions, costs }, { begins, micros });
-    patch(
-      this.cards,
-      cards.length > 0
-        ? cards
-        : [
-            h(
-              "p",
-              { class: "empty" },
-              "After each fault, a card here shows who waited and why, and which records were lost or repeated.",
-            ),
-          ],
-    );
-    this.diagram.show(context);
-    const aimed = this.diagram.element.querySelector(".buttons [title]:is(:hover, :focus-visible)");
-    patch(this.instruction, [
-      aimed ? `${aimed.textContent}: ${aimed.getAttribute("title")}` : instructionFor(this.opening),
-    ]);
-    patch(this.caption, [this.captionOf(run)]);
-  }
-
-  /** Explains what the brokers' boxes show. @param {Run} run */
-  captionOf(run) {
-    if (isGrouped(run))
-      return `Roles and lines are those of ${this.partition}; the counts are of partitions that a broker leads and follows`;
-    return `#7: an offset, coloured by leader epoch${run.trace.partitions.length > 3 ? `; only ${this.partition} is drawn` : ""}`;
+    const headline = {
+      text: this.awaited || sentence.text,
+      timer: timer?.element,
+      speedUp: this.isPlaying ? factor : 0,
+    };
+    this.board.draw(context, this.shown, { needs: this.needs, seen: this.seen }, headline);
   }
 }

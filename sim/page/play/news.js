@@ -4,12 +4,13 @@
 import { after } from "../run.js";
 import { few } from "../dom.js";
 import { wasElectedOutsideIsr } from "../alerts.js";
+import { retransmissionsAt } from "../network.js";
 import { beginOf } from "./session.js";
 
 /** @typedef {import("../run.js").Run} Run */
 /**
  * A change. Of those that happen together, the one with the highest `rank` is told.
- * @typedef {{ at: number, rank: number, text: string }} News
+ * @typedef {{ at: number, rank: number, text: string, partition?: string }} News
  */
 
 /** The members of a group get their first assignment within this many microseconds after the preparation. */
@@ -42,17 +43,23 @@ function newsOfProcess(run, { name, life }) {
 }
 
 /** @param {Run} run */
+function newsOfController(run) {
+  return newsOfChanges(run, run.trace.controller, (before, now) =>
+    now && now[0] !== before?.[0] ? [RANKS.leader, `${run.name(now[0])} has become the active controller.`] : undefined,
+  );
+}
+
+/** @param {Run} run */
 function newsOfLinks(run) {
-  return newsOfChanges(run, run.trace.cuts, (before, now) => {
+  return newsOfChanges(run, run.trace.cuts, (before, now, event) => {
     const isCut = now.length > before.length;
     const [longer, shorter] = isCut ? [now, before] : [before, now];
     const link = longer.find((ends) => !shorter.some((other) => String(other) === String(ends)));
-    return (
-      link && [
-        RANKS.process,
-        `The link between ${run.name(link[0])} and ${run.name(link[1])} ${isCut ? "is cut" : "works again"}.`,
-      ]
-    );
+    if (!link) return undefined;
+    const name = `The link between ${run.name(link[0])} and ${run.name(link[1])}`;
+    if (isCut) return [RANKS.process, `${name} is cut.`];
+    const waits = retransmissionsAt(run, event).some((ends) => ends.every((end) => link.includes(end)));
+    return [RANKS.process, `${name} works again${waits ? ", but TCP waits for its next retransmission" : ""}.`];
   });
 }
 
@@ -163,7 +170,10 @@ export function newsOf(run, picture, costs) {
       .filter((process) => process.kind !== "operator" && hasRun(process))
       .flatMap((process) => newsOfProcess(run, process)),
     ...newsOfLinks(run),
-    ...partitions.flatMap((partition) => newsOfPartition(run, partition)),
+    ...newsOfController(run),
+    ...partitions.flatMap((partition) =>
+      newsOfPartition(run, partition).map((news) => ({ ...news, partition: partition.name })),
+    ),
     ...owners.flatMap((owner) => newsOfOwner(run, owner)).filter(({ at }) => at > beginOf(picture) + FIRST_ASSIGNMENT),
     ...run.trace.groups.flatMap((group) => newsOfGroup(run, group)),
     ...run.trace.transactions.flatMap((transaction) => newsOfTransaction(run, transaction)),

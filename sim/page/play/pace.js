@@ -1,6 +1,7 @@
 // How fast the clock of the playground runs. It slows down while a record travels, so that each message can be seen in
 // its true order, and it speeds up during a long wait.
 
+import { after } from "../run.js";
 import { countdown, countdownOf, dependsOn, runningTimers } from "../countdowns.js";
 import { TRAVEL } from "../packets.js";
 
@@ -27,6 +28,9 @@ const SPEED_UPS = { least: 2, most: 6 };
 /** The end of a countdown is shown in real time, for this many microseconds. */
 const LAST_MOMENT = 700e3;
 
+/** The kinds of timer whose end changes nothing unless a controller is active. */
+const OF_CONTROLLER = ["broker-session", "former-session", "replica-lag"];
+
 /** Finds the episodes of a run. @param {import("../run.js").Run} run */
 export function episodesOf(run) {
   /** @type {Episode[]} */
@@ -48,6 +52,16 @@ export function episodesOf(run) {
   return episodes;
 }
 
+/** Returns whether the cluster can change a leader or an ISR. @param {import("../run.js").ViewContext} context */
+function canChangeMetadata({ run, event }) {
+  const controllers = run.ofKind("controller");
+  const voters = controllers.length > 0 ? controllers : run.ofKind("zookeeper");
+  const running = voters.filter((node) => run.status(node, event) === "up");
+  return (
+    2 * running.length > voters.length && (controllers.length === 0 || Boolean(after(run.trace.controller, event)))
+  );
+}
+
 /**
  * Returns the countdown that belongs to a sentence. If the sentence names a part of a wait that a setting decides, that
  * is the timer of this setting, or else the part itself.
@@ -57,7 +71,11 @@ export function episodesOf(run) {
  */
 export function countdownFor(context, { period }) {
   const setting = period?.part.setting;
-  const timer = runningTimers(context).find((one) => !setting || dependsOn(one, setting.name));
+  const timers = runningTimers(context).filter(
+    ({ kind }) => !OF_CONTROLLER.includes(kind) || canChangeMetadata(context),
+  );
+  const backOff = period?.part.cause === "retransmission" && timers.find(({ kind }) => kind === "retransmission");
+  const timer = backOff || timers.find((one) => !setting || dependsOn(one, setting.name));
   if (timer) return { ...timer, element: countdownOf(context, timer) };
   // A part that lasts until the run ends has no known end.
   if (!period || !setting || period.until >= context.run.ends || period.until <= context.micros) return undefined;

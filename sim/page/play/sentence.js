@@ -4,7 +4,7 @@ import { after } from "../run.js";
 import { few, grouped } from "../dom.js";
 import { impairmentsAt } from "../network.js";
 import { countOf } from "./cards.js";
-import { IN_FLIGHT, periodsOf } from "./causes.js";
+import { IN_FLIGHT, periodsOf } from "./session.js";
 
 /** @typedef {import("./session.js").ClientWait} ClientWait */
 /** @typedef {import("./session.js").RecordCost} RecordCost */
@@ -13,7 +13,7 @@ import { IN_FLIGHT, periodsOf } from "./causes.js";
  * @typedef {{
  *   text: string,
  *   kind: "news" | "wait" | "state",
- *   period?: { from: number, until: number, part: import("./session.js").Part },
+ *   period?: { from: number, until: number, part: import("../run.js").WaitPart },
  * }} Sentence
  */
 
@@ -26,24 +26,32 @@ const SHORTEST_PART = 300e3;
 /** A reader counts as repeating its work for this many microseconds after it has processed a record again. */
 const REPEATING = 3e6;
 
-/** @param {import("./news.js").News[]} news @param {number} micros */
-function latestNews(news, micros) {
+/**
+ * Of changes with the same rank, this prefers the one of the partition that the page explains.
+ * @param {import("./news.js").News[]} news
+ * @param {import("../run.js").ViewContext} context
+ */
+function latestNews(news, { micros, partition }) {
+  const weight = (/** @type {import("./news.js").News} */ one) =>
+    2 * one.rank + Number(one.partition === partition?.name);
   const recent = news.filter(({ at }) => at <= micros && at > micros - NEWS_LASTS);
   const together = recent.filter(({ at }) => at > recent[recent.length - 1].at - TOGETHER);
-  return together.reverse().sort((one, other) => other.rank - one.rank)[0]?.text;
+  return together.reverse().sort((one, other) => weight(other) - weight(one))[0]?.text;
 }
 
 /**
- * Describes a wait that is in progress. It prefers one that began with the latest fault, then that of a producer, and
- * then the longest, which the card names too.
+ * Describes a wait that is in progress. It prefers one that began with the latest fault, then that of a producer, then
+ * that of the partition which the page explains, and then the longest.
  * @param {ClientWait[]} waits
  * @param {number} since the time of the latest fault
- * @param {number} micros
+ * @param {import("../run.js").ViewContext} context
  * @returns {Sentence | undefined}
  */
-function currentWait(waits, since, micros) {
+function currentWait(waits, since, { micros, partition }) {
   const weight = (/** @type {ClientWait} */ wait) =>
-    (wait.began_us + IN_FLIGHT >= since ? 2 : 0) + (wait.kind === "write-wait" ? 1 : 0);
+    (wait.began_us + IN_FLIGHT >= since ? 4 : 0) +
+    (wait.kind === "write-wait" ? 2 : 0) +
+    Number(wait.partition === partition?.name);
   const running = waits.filter(({ began_us: began, lasted_us: lasted }) => began <= micros && micros < began + lasted);
   const wait = running.sort((one, other) => weight(other) - weight(one) || other.lasted_us - one.lasted_us)[0];
   if (!wait) return undefined;
@@ -142,12 +150,12 @@ function stateOfCluster({ run, event, micros }, records) {
  */
 export function sentenceAt(context, { news, costs, actions }) {
   const { micros } = context;
-  const change = latestNews(news, micros);
+  const change = latestNews(news, context);
   if (change) return { text: change, kind: "news" };
   const wait = currentWait(
     costs?.waits ?? [],
     actions.filter(({ at_us: at }) => at <= micros).at(-1)?.at_us ?? 0,
-    micros,
+    context,
   );
   if (wait) return wait;
   const text = startingBrokers(context) || troubledGroup(context, costs?.records ?? []);

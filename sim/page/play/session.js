@@ -9,7 +9,9 @@
  * @property {number} keeps how many of the file's steps run
  * @property {Move[]} moves
  * @property {number} lasts_us how long the run goes on after the file's steps
- * @property {boolean} [is_solution] whether it began as the solution of a challenge, which the learner has asked for
+ * @property {boolean} [is_solution] whether it is the solution of a challenge, which the learner has asked for
+ * @property {{ era: string, set: Record<string, string>, changed: string }} [before]
+ *   the switches with which it is compared, and the name of the one that was changed last
  */
 /** @typedef {{ name: string, text: string }} ScenarioFile */
 /**
@@ -17,7 +19,7 @@
  * @typedef {{ keeps: number, at_us: number, waits: boolean }} Break
  */
 /** @typedef {{ name: string, values: string[], value: string | null, in_file: string | null }} Switch */
-/** @typedef {{ at_us: number, text: string, verb: string, nodes: number[], is_repair: boolean }} Action */
+/** @typedef {{ step: number, at_us: number, text: string, verb: string, nodes: number[] }} Action */
 /**
  * What Trial reports first about a session.
  * @typedef {{
@@ -26,22 +28,22 @@
  *   actions: Action[],
  *   breaks: Break[],
  *   window_us: [number, number],
+ *   missed: string[],
  *   trace: import("../run.js").Trace,
  * }} Picture
  */
 /**
- * `fault_us` is the time of the step that `trial why` names for the part.
- * @typedef {import("../run.js").WaitPart & { fault_us: number | null }} Part
+ * A cost has the `steps` that `trial why` traces it back to, each with the time from which that holds.
+ * @typedef {{ id: string, steps: { step: number, from_us: number }[] }} Cost
  */
 /**
- * @typedef {Omit<import("../run.js").Wait, "parts"> & {
+ * @typedef {Cost & import("../run.js").Wait & {
  *   waiter: string,
- *   parts: Part[],
  *   periods: [began: number, part: number][],
  * }} ClientWait
  */
 /**
- * @typedef {{
+ * @typedef {Cost & {
  *   kind: "lost" | "failed" | "duplicated" | "repeated" | "skipped",
  *   at_us: number,
  *   partition: string,
@@ -49,17 +51,18 @@
  *   offset: number | null,
  *   count: number,
  *   reason: string,
- *   leader: number | null,
  * }} RecordCost
  */
-/** @typedef {{ waits: ClientWait[], records: RecordCost[] }} Costs */
+/** @typedef {Cost & { text: string, is_violation: boolean, at_us: number }} FailureCost */
+/**
+ * @typedef {{ waits: ClientWait[], records: RecordCost[], failures: FailureCost[], last_send_us: number | null }} Costs
+ */
 /**
  * @typedef {{
- *   violates: { name: string, text: string }[],
- *   damage: string[],
- *   missed: object[],
  *   goals: ("met" | "open" | "failed")[],
- *   is_solved: boolean,
+ *   verdict: "untouched" | "solved" | "failed" | "endangered" | "waiting" | "refused",
+ *   text: string,
+ *   outlook: object | null,
  * }} Judgement
  */
 /** @typedef {{ name: string, title: string }} LessonLink */
@@ -69,6 +72,7 @@
  *   hint: string,
  *   lesson: string | null,
  *   most_changes: number | null,
+ *   new_addresses: boolean,
  *   solution: { era: string | null, set: Record<string, string>, moves: Move[], lasts_us: number } | null,
  *   number: number | null,
  *   own_lesson: LessonLink | null,
@@ -87,12 +91,31 @@
  *   nodes: string[] | null,
  *   keeps: number,
  *   lasts_us: number,
+ *   longest_us: number,
  *   challenge: Challenge | null,
  * }} Opening
  */
 
+/** The name under which the release is a switch. */
+export const RELEASE = "Kafka release";
+
 /** How far the run reaches beyond a fault, in microseconds. It is extended by as much when the learner gets there. */
 export const LOOKAHEAD = 30e6;
+
+/** A request that was on its way for at most this many microseconds when a fault struck belongs to that fault. */
+export const IN_FLIGHT = 100e3;
+
+/** Returns the periods of a wait, each with its part. @param {ClientWait} wait */
+export function periodsOf({ periods, parts, began_us: began, lasted_us: lasted }) {
+  return periods.map(([from, part], index) => ({
+    from,
+    until: periods[index + 1]?.[0] ?? began + lasted,
+    part: parts[part],
+  }));
+}
+
+/** Returns what two sessions have in common if they differ only in their length. @param {Session} session */
+export const attemptOf = ({ era, set, keeps, moves }) => JSON.stringify([era, set, keeps, moves]);
 
 /** Returns the session in which nothing was done. @param {Opening} opening @returns {Session} */
 export const freshSession = ({ era, keeps, lasts_us: lasts }) => ({ era, set: {}, keeps, moves: [], lasts_us: lasts });
@@ -129,7 +152,24 @@ export const withMove = (session, steps) => ({
   ...session,
   moves: [...session.moves, ...steps.map((step) => ({ after_us: session.lasts_us, step }))],
   lasts_us: session.lasts_us + LOOKAHEAD,
+  is_solution: undefined,
 });
+
+/**
+ * Returns the session with another value of a switch.
+ * @param {Session} session
+ * @param {{ name: string, value: string, isAsInFile: boolean }} change
+ * @returns {Session}
+ */
+export function withSwitch(session, { name, value, isAsInFile }) {
+  const set = { ...session.set, [name]: value };
+  if (name === RELEASE || isAsInFile) delete set[name];
+  const next = { ...session, era: name === RELEASE ? value : session.era, set, is_solution: undefined };
+  // The arrow keys pass through the values of a list. The comparison is with the value at which that began.
+  const { before } = session;
+  const continues = before?.changed === name && attemptOf({ ...next, ...before }) !== attemptOf(next);
+  return { ...next, before: continues ? before : { era: session.era, set: session.set, changed: name } };
+}
 
 /**
  * Returns a session as a request has it.

@@ -1,9 +1,7 @@
 // The switches: the release, and the settings that the learner can change.
 
-import { h } from "../dom.js";
-
-/** The name under which the release is a switch. */
-export const RELEASE = "Kafka release";
+import { h, offer } from "../dom.js";
+import { RELEASE } from "./session.js";
 
 export class Switches {
   /**
@@ -28,10 +26,7 @@ export class Switches {
     for (const { name, values, value, in_file: inFile } of [...switches, ...release]) {
       const select = this.selects.get(name) ?? this.add(name);
       const offered = values.includes(inFile ?? "") ? values : [inFile ?? "", ...values];
-      if (String(offered) !== String([...select.options].map((option) => option.value))) {
-        select.replaceChildren(...offered.map((own) => h("option", { value: own }, own || "as in the file")));
-      }
-      select.value = value ?? "";
+      offer(select, offered, value ?? "", "as in the file");
     }
   }
 

@@ -92,7 +92,7 @@ fn overview(all: &[Story]) -> String {
     let names = wrapped(&Vec::from_iter(chapter_names()).join(", "), PAGE - 2).join("\n  ");
     let next = [
         ["trial run NAME", "print a story"],
-        ["trial view tour/01-replicas", "write the first of 14 lessons for beginners as a web page"],
+        ["trial view tour/01-replicas", "write the first of 15 lessons for beginners as a web page"],
         ["trial course CHAPTER", "list the stories of a chapter"],
         ["trial course QUESTION", "find the stories that answer a question, or the guide for a task"],
     ];

@@ -5,13 +5,16 @@ use super::out::Out;
 use super::outcome::CommandOutcome;
 use super::replay_line::from_line;
 use super::session::Session;
+use super::why::{BUDGET, within};
 use crate::commands::compare::comparison::play_kept;
 use crate::commands::compare::file::Recording;
+use crate::commands::jobs::Spinner;
 use crate::commands::search::found::{is_stream, write_whole};
 use crate::commands::search::line_reading;
+use crate::commands::subject::Subject;
 use crate::commands::view::beside::side_by_side;
 use crate::commands::view::model::{ViewModel, run_for_page};
-use crate::commands::view::{mermaid, page, perfetto, tour, trace};
+use crate::commands::view::{diagnosis, mermaid, page, perfetto, tour, trace};
 use crate::harness::simulated::story;
 use crate::input::parse;
 use clap::{Args, ValueEnum};
@@ -21,7 +24,7 @@ use simulator::language::check::eras;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Source;
-use simulator::runner::seed_of;
+use simulator::runner::{RunResult, seed_of};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -105,6 +108,25 @@ impl Format {
         })
     }
 
+    /// Renders a single run of a scenario. Its page also names the cause of a violation.
+    fn write_run(
+        self,
+        ready: &ValidScenario,
+        result: &RunResult,
+        subject: impl FnOnce() -> Result<Subject, Problem>,
+    ) -> Result<String, Problem> {
+        let model = ViewModel::from_run(ready, result);
+        let Some(failure) = diagnosis::unexplained(ready, result).filter(|_| self == Format::Html) else {
+            return Ok(self.write(&model, None));
+        };
+        let subject = subject()?;
+        let spinner = Spinner::new("searching for the cause");
+        let mut data = trace::trace(&model);
+        data["diagnosis"] =
+            within(BUDGET, &spinner, |limit| diagnosis::diagnosis(&subject, &failure, limit))?;
+        Ok(page::page(&data))
+    }
+
     /// Renders a run whose trace `data` returns.
     fn write_with(self, model: &ViewModel<'_>, data: impl Fn() -> serde_json::Value) -> String {
         match self {
@@ -174,7 +196,8 @@ pub fn view(arguments: &ViewArguments, out: &mut Out) -> Result<CommandOutcome, 
         }
         let (ready, _) = from_line(&line_reading::read(what)?)?;
         let result = run_for_page(&ready, seed_of(&ready, None))?;
-        format.write(&ViewModel::from_run(&ready, &result), None)
+        let subject = || Subject::of_file(&ready, result.seed, &[], &[]);
+        format.write_run(&ready, &result, subject)?
     } else {
         // Read the input file only once: it may be a pipe, which cannot be read a second time.
         let source = Source::read(Path::new(&what[0]))?;
@@ -233,9 +256,11 @@ fn of_scenario(arguments: &ViewArguments, source: Arc<Source>, out: &mut Out) ->
     out.warnings(&result.warnings());
     let beside = other.as_ref().map(run).transpose()?;
     std::iter::once(&result).chain(&beside).for_each(|result| out.not_judged(result.unmodelled.as_ref()));
-    let beside =
-        other.as_ref().zip(beside.as_ref()).map(|(ready, result)| ViewModel::from_run(ready, result));
-    Ok(format.write(&ViewModel::from_run(&ready, &result), beside.as_ref()))
+    let Some((other, beside)) = other.as_ref().zip(beside.as_ref()) else {
+        let subject = || Subject::of_file(&ready, result.seed, &overrides.rule, &settings.set);
+        return format.write_run(&ready, &result, subject);
+    };
+    Ok(format.write(&ViewModel::from_run(&ready, &result), Some(&ViewModel::from_run(other, beside))))
 }
 
 /// Returns the default file name for the HTML page that `trial view` writes. It is derived from the scenario's name.

@@ -23,7 +23,7 @@ use std::time::Duration;
 
 /// The default of `--budget`. It leaves time for the runs that cannot be interrupted, so that the command ends within
 /// 30 seconds of processor time.
-const BUDGET: Duration = Duration::from_secs(25);
+pub(super) const BUDGET: Duration = Duration::from_secs(25);
 
 /// The number of reruns that are made at a time, unless the user asks for the slow analyses. Each has its own cluster,
 /// so more would let the memory grow with the number of processors.
@@ -106,27 +106,13 @@ fn analyse(
     arguments: &WhyArguments,
     out: &mut Out,
 ) -> Result<analysis::Explanation, Problem> {
-    let used_millis = AtomicU64::new(0);
-    let most_millis = millis(arguments.budget.unwrap_or(BUDGET));
-    let has_used =
-        |percent: u64| used_millis.load(Ordering::Relaxed) >= most_millis.saturating_mul(percent) / 100;
-    let limit = Limit::new(&has_used);
     let is_chart_chosen = arguments.moments.is_some() || arguments.futures.is_some();
-    let chart_limit = if is_chart_chosen && arguments.budget.is_none() { Limit::NONE } else { limit };
     let depth = match (arguments.all, arguments.format) {
         (true, _) => Depth::Full,
         (false, Format::Json) => Depth::FullForVerdict,
         (false, Format::Text) => Depth::Quick,
     };
-    let request =
-        Request { name, depth, moments: arguments.moments, futures: arguments.futures, limit, chart_limit };
     let spinner = Spinner::new("running the scenario");
-    let watch = Watch::start();
-    let used_before = processor_time(&watch);
-    let measure = || {
-        used_millis.store(millis(processor_time(&watch).saturating_sub(used_before)), Ordering::Relaxed);
-        spinner.tick();
-    };
     let mut on_section = |section: Section, why: &Why| {
         if arguments.format == Format::Text {
             spinner.suspend(|| out.text(&section_text(why, section)));
@@ -138,13 +124,37 @@ fn analyse(
     } else {
         Threads(Some(RERUNS_AT_A_TIME))
     };
-    let explanation =
-        sampled(TICK, measure, || analysis::analyse(subject, &request, &threads, &mut on_section));
+    let explanation = within(arguments.budget.unwrap_or(BUDGET), &spinner, |limit| {
+        let chart_limit = if is_chart_chosen && arguments.budget.is_none() { Limit::NONE } else { limit };
+        let request = Request {
+            name,
+            depth,
+            moments: arguments.moments,
+            futures: arguments.futures,
+            limit,
+            chart_limit,
+        };
+        analysis::analyse(subject, &request, &threads, &mut on_section)
+    });
     let explanation = explanation.map_err(|problem| problem.help(arguments.failing.place()))?;
     if let (analysis::Explanation::OfWait(overview, wait), Format::Text) = (&explanation, arguments.format) {
         spinner.suspend(|| out.text(&answer::wait_text(overview, wait)));
     }
     Ok(explanation)
+}
+
+/// Does `work` with a limit that is reached when the process has used this much more processor time.
+pub(super) fn within<T>(budget: Duration, spinner: &Spinner, work: impl FnOnce(Limit<'_>) -> T) -> T {
+    let used_millis = AtomicU64::new(0);
+    let has_used =
+        |percent: u64| used_millis.load(Ordering::Relaxed) >= millis(budget).saturating_mul(percent) / 100;
+    let watch = Watch::start();
+    let used_before = processor_time(&watch);
+    let measure = || {
+        used_millis.store(millis(processor_time(&watch).saturating_sub(used_before)), Ordering::Relaxed);
+        spinner.tick();
+    };
+    sampled(TICK, measure, || work(Limit::new(&has_used)))
 }
 
 /// Returns what the analysis does once it has finished a section.

@@ -30,6 +30,7 @@ pub(super) const CHAPTERS: &[Chapter] = &[
             "12-retention",
             "13-consumer-protocol",
             "14-share-groups",
+            "15-kubernetes-roll",
         ],
     },
     Chapter {

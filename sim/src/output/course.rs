@@ -50,7 +50,9 @@ pub fn introductions(chapter: &str) -> &'static [&'static str] {
         "isr" => &["tour/03-in-sync-replicas", "replication/isr-shrink-expand"],
         "election" => &["tour/04-failover", "tour/06-unclean-election"],
         "durability" => &["tour/05-acks"],
-        "network" => &["clients/all-brokers-replaced", "operations/idle-connection"],
+        "network" => {
+            &["tour/15-kubernetes-roll", "clients/all-brokers-replaced", "operations/idle-connection"]
+        }
         "log" => &["tour/12-retention"],
         "producer" => &["tour/05-acks", "tour/11-keys"],
         "groups" => &["tour/09-consumer-groups", "tour/10-rebalance-livelock"],

@@ -200,7 +200,7 @@ impl Failure {
     }
 
     /// Returns the first violation of this failure's property in a run.
-    pub(super) fn first_violation<'a>(&self, result: &'a RunResult) -> Option<&'a Violation> {
+    pub fn first_violation<'a>(&self, result: &'a RunResult) -> Option<&'a Violation> {
         result.violations.iter().find(|violation| *self == Failure::Violates(violation.property))
     }
 

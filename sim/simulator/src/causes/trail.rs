@@ -217,7 +217,7 @@ impl Trail {
 }
 
 /// Explains the loss of one record, or else the setbacks in its life.
-pub(super) fn origins_of_record(result: &RunResult, record: &Record) -> Vec<Origin> {
+pub fn origins_of_record(result: &RunResult, record: &Record) -> Vec<Origin> {
     let (world, send) = (&result.world, record.send(&result.world));
     let concern = concern_of_record(record, world);
     let walk = world.walk(&concern).expect("the run has recorded its links");

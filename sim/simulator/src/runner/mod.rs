@@ -32,6 +32,7 @@ mod entry;
 pub mod feed;
 mod feed_records;
 mod fork;
+pub mod goals;
 mod groups;
 pub mod in_progress;
 pub(crate) mod key_readers;
@@ -327,9 +328,10 @@ impl<'a> Runner<'a> {
             self.track_after_step(step, &at);
         }
         match (result, &mut self.skipped) {
-            (Err(Stop::Bad(_)), Some(skipped)) => {
+            (Err(Stop::Bad((_, problem))), Some(skipped)) => {
                 in_progress::skip([path.to_string()]);
                 skipped.insert(path.to_string());
+                self.note_impossible(&path, &problem);
                 Ok(())
             }
             (Err(Stop::Unmet(unmet)), _) => self.not_met(unmet, &path),
@@ -355,7 +357,7 @@ impl<'a> Runner<'a> {
     fn act_with_stages(&mut self, step: &Step, at: &At<'_>) -> Result<(), Stop> {
         let before = self.before_step();
         step.act(self, at).inspect_err(|_| self.stages.clear())?;
-        self.note_action(step, before);
+        self.note_action(step, at.step, before);
         self.fail_calls_of_ended_clients();
         if self.live.is_some() { Ok(()) } else { self.complete_stages(at.step, at.verb) }
     }

@@ -14,14 +14,18 @@ use server::Server;
 use simulator::language::builtin;
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Source;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+
+/// Each start takes the first of these that is free, so that a bookmark still works in the next lesson.
+const USUAL_PORTS: Range<u16> = 8471..8491;
 
 /// Break a running cluster by hand, in your browser.
 #[derive(Args, Debug)]
 #[command(after_help = "Examples:
   trial play                           three brokers, a producer and a consumer group
-  trial play tour                      the course: 14 lessons, each with a challenge
+  trial play tour                      the course: 15 lessons, each with a challenge
   trial play tour/04-failover          one lesson
   trial play challenges/04-failover    its challenge
   trial play outage.json               your own scenario or challenge; reload the page after an edit
@@ -36,7 +40,7 @@ pub struct PlayArguments {
     /// Print the address without opening a browser.
     #[arg(long)]
     pub no_open: bool,
-    /// The port to listen on [default: a free one].
+    /// The port to listen on [default: 8471, or else the next free one].
     #[arg(long, value_name = "PORT")]
     pub port: Option<u16>,
 }
@@ -47,12 +51,19 @@ pub fn play(arguments: &PlayArguments, out: &mut Out) -> Result<CommandOutcome, 
         Some(path) => first_page(path, out)?,
         None => (String::new(), None),
     };
-    let port = arguments.port.unwrap_or(0);
+    let port = arguments.port.unwrap_or(USUAL_PORTS.start);
     let cannot_listen = |error: std::io::Error| {
         Problem::new(format!("cannot listen on 127.0.0.1:{port}: {error}"))
-            .help("choose another port with `--port`, or leave the option out to get a free one")
+            .help("choose another port with `--port`, or `--port 0` to get a free one")
     };
-    let server = Server::bind(port).map_err(cannot_listen)?;
+    let server = match arguments.port {
+        Some(port) => Server::bind(port),
+        None => USUAL_PORTS
+            .into_iter()
+            .find_map(|port| Server::bind(port).ok())
+            .map_or_else(|| Server::bind(0), Ok),
+    };
+    let server = server.map_err(cannot_listen)?;
     let address = format!("http://{}/{page}", server.address().map_err(cannot_listen)?);
     out.line(&format!("Trial is playing at {address}"));
     out.line("Press Ctrl-C to stop it.");

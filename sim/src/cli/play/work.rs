@@ -18,8 +18,9 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
-/// The number of requests that run at once: a click, a judgement, and a search of the editor.
-const MOST_AT_ONCE: usize = 3;
+/// The number of requests that run at once: a click, a judgement, the runs without each fault, and a search of the
+/// editor.
+const MOST_AT_ONCE: usize = 4;
 
 /// The stack size of a thread that runs scenarios, which is that of a main thread.
 const STACK: usize = 8 << 20;
@@ -127,7 +128,7 @@ mod tests {
             "verdicts": { "4.4": "holds" } }"#;
         let session =
             json!({ "subject": { "name": "busy.json", "text": text }, "steps": [{ "run_for": wait }] });
-        let question = json!({ "do": "play", "session": session }).to_string();
+        let question = json!({ "do": "play", "session": session, "from_us": 0 }).to_string();
         let (sender, mut receiver) = mpsc::unbounded_channel();
         std::thread::scope(|scope| _ = scope.spawn(|| answer_within(&question, limits, &sender)));
         let last = std::iter::from_fn(|| receiver.try_recv().ok()).last().unwrap();

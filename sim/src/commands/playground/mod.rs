@@ -8,9 +8,11 @@
 //! 4. The page for learners sends a [`Session`], and the editor a [`Subject`].
 
 mod about;
+mod comparison;
 mod costs;
 pub mod files;
 mod judgement;
+mod needs;
 mod opening;
 mod picture;
 mod record_costs;
@@ -63,9 +65,13 @@ enum Question {
     /// Returns the title of a scenario, its challenge, and what a learner may do with it.
     Open { subject: Subject },
     /// Reports the picture of a session with the messages from `from_us` on, and returns what the session has cost.
-    Play { session: Session, from_us: Option<u64> },
-    /// Returns the failures of a session, and which goals of its challenge it meets.
-    Judge { session: Session },
+    Play { session: Session, from_us: u64 },
+    /// Reports for each fault of a session which costs need it.
+    Needs { session: Session },
+    /// Returns the costs of a session, and those of its faults with the switches of `before`.
+    Compare { session: Session, before: Subject },
+    /// Returns the verdict on an attempt at a challenge. `outlook` is from an earlier answer about the same attempt.
+    Judge { session: Session, outlook: Option<judgement::Outlook> },
     /// Returns a session as a scenario file.
     Save { session: Session },
     /// Validates a scenario, and returns its title, release, seed and warnings.
@@ -108,8 +114,10 @@ fn dispatch(question: Question, report: Tell<'_>) -> Result<Value, Problem> {
         Question::Files {} => Ok(files::paths().into()),
         Question::File { path } => Ok(files::file(&path)?.into()),
         Question::Open { subject } => opening::open(&subject),
-        Question::Play { session, from_us } => picture::play(&session, from_us.map(Time), report),
-        Question::Judge { session } => judgement::judge(&session),
+        Question::Play { session, from_us } => picture::play(&session, Time(from_us), report),
+        Question::Needs { session } => needs::needs(&session, report),
+        Question::Compare { session, before } => comparison::compare(&session, &before),
+        Question::Judge { session, outlook } => judgement::judge(&session, outlook),
         Question::Save { session } => save::save(&session),
         Question::Story { name } => {
             let found = builtin::scenarios().find(|(known, _)| *known == name);
@@ -221,6 +229,10 @@ fn in_json(problem: &Problem) -> Value {
     object
 }
 
+#[cfg(test)]
+mod card_tests;
+#[cfg(test)]
+mod challenge_tests;
 #[cfg(test)]
 mod session_tests;
 #[cfg(test)]

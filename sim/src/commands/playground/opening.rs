@@ -1,7 +1,7 @@
 //! The request `open`: what the page needs to know about a scenario file before it plays it.
 
 use super::judgement::{are_all_met, goals_after};
-use super::session::{AFTERWARDS, Prepared, Session, wait};
+use super::session::{AFTERWARDS, LONGEST, Prepared, Session};
 use super::subject::Subject;
 use crate::commands::view::tour;
 use kafka::time::Micros;
@@ -13,7 +13,7 @@ use simulator::language::grammar::challenge::{Challenge, FaultKind, Goal, Soluti
 use simulator::language::grammar::step::Step;
 use simulator::language::grammar::words::{Setting, Span};
 use simulator::language::syntax::problem::Problem;
-use simulator::runner::played::GoalState;
+use simulator::runner::goals::{GoalState, JudgedGoal};
 
 pub(super) fn open(subject: &Subject) -> Result<Value, Problem> {
     let prepared = Session { subject: subject.clone(), ..Session::default() }.prepare()?;
@@ -30,6 +30,7 @@ pub(super) fn open(subject: &Subject) -> Result<Value, Problem> {
         "nodes": challenge.map(|challenge| &challenge.nodes).filter(|nodes| !nodes.is_empty()),
         "keeps": prepared.keeps,
         "lasts_us": prepared.last_wait.max(AFTERWARDS).0,
+        "longest_us": LONGEST.0,
         "challenge": challenge.map(|challenge| describe(challenge, &prepared, &subject.name)),
     }))
 }
@@ -50,7 +51,7 @@ fn notes(subject: &Subject, prepared: &Prepared) -> Result<Vec<String>, Problem>
     }
     let Some(challenge) = prepared.challenge() else { return Ok(notes) };
     let untouched = goals_after(&Session { subject: subject.clone(), ..Session::default() })?;
-    let is_decided = |(goal, state): &(&Goal, &GoalState)| match state {
+    let is_decided = |(goal, judged): &(&Goal, &JudgedGoal)| match judged.state {
         GoalState::Failed => true,
         GoalState::Met => !goal.causes.is_empty() || are_all_met(&untouched),
         GoalState::Open => false,
@@ -61,21 +62,13 @@ fn notes(subject: &Subject, prepared: &Prepared) -> Result<Vec<String>, Problem>
         ));
     }
     if let Some(solution) = &challenge.solution
-        && !are_all_met(&goals_after(&session_of(subject, solution))?)
+        && !are_all_met(&goals_after(&Session::of_solution(subject, solution).extended(AFTERWARDS))?)
     {
         notes.push(
             "The `solution` of this challenge does not solve it within 30 s after its last step.".to_owned(),
         );
     }
     Ok(notes)
-}
-
-fn session_of(file: &Subject, solution: &Solution) -> Session {
-    let set = solution.set.0.iter().map(|(name, Setting(value))| format!("{name}={value}")).collect();
-    let subject = Subject { era: solution.era.clone().unwrap_or_default(), set, ..file.clone() };
-    let mut steps = solution.steps.clone();
-    wait(&mut steps, AFTERWARDS);
-    Session { subject, keeps: None, steps }
 }
 
 /// Returns the releases that the learner can choose, newest first. Outside a challenge, that is the last patch release
@@ -116,6 +109,7 @@ fn describe(challenge: &Challenge, prepared: &Prepared, name: &str) -> Value {
         "hint": challenge.hint,
         "lesson": prepared.file.scenario().lesson,
         "most_changes": challenge.most_changes,
+        "new_addresses": challenge.new_addresses,
         "solution": challenge.solution.as_ref().map(describe_solution),
         "number": index.map(|index| index + 1),
         "own_lesson": index.and_then(link),

@@ -1,44 +1,60 @@
 //! The request `play`: the trace from which the page draws a session, and then what the session has cost.
 
-use super::costs;
+use super::costs::Costs;
 use super::search::Tell;
-use super::session::{Prepared, Session};
+use super::session::{Prepared, Session, for_each_missed};
 use super::switches::switches;
 use crate::commands::view::model::ViewModel;
 use crate::commands::view::trace::trace;
 use kafka::time::{Micros, Time};
 use serde_json::{Value, json};
 use simulator::language::grammar::step::Step;
+use simulator::language::grammar::step_words::in_words;
 use simulator::language::syntax::problem::Problem;
+use simulator::language::syntax::source::Path;
 use simulator::runner::played::{Action, Observe, Played};
 
 /// The trace has the messages and timers of this much time. The page asks again before it has played them.
 const WINDOW: Micros = Micros(24_000_000);
 
-/// Reports the picture of a session from the time `from`, and returns its costs. The picture comes first because the
-/// costs need a second run. Without `from`, only the costs are wanted.
-pub(super) fn play(session: &Session, from: Option<Time>, report: Tell<'_>) -> Result<Value, Problem> {
+/// Reports the picture of a session from the time `from`, and returns its costs. The picture comes first, so that a
+/// click does not wait for them.
+pub(super) fn play(session: &Session, from: Time, report: Tell<'_>) -> Result<Value, Problem> {
     let prepared = session.prepare()?;
-    let window = from.map_or(Time::ZERO..Time::ZERO, |from| from..Time(from.0.saturating_add(WINDOW.0)));
+    let window = from..Time(from.0.saturating_add(WINDOW.0));
     let played = prepared.play(Observe { window: Some(window.clone()), ..Observe::default() })?;
     let actions = played.actions.iter().map(|action| {
         let nodes = Vec::from_iter(action.nodes.iter().map(|node| node.0));
-        let Action { at, heading, verb, is_repair, .. } = action;
-        json!({ "at_us": at.0, "text": heading, "verb": verb, "nodes": nodes, "is_repair": is_repair })
+        let Action { step, at, heading, verb, .. } = action;
+        json!({ "step": step, "at_us": at.0, "text": heading, "verb": verb, "nodes": nodes })
     });
-    let mut picture = json!({
+    let missed = missed_in_words(&prepared, &played, "this run").into_iter().map(|(_, sentence)| sentence);
+    let picture = json!({
         "era": prepared.ready.eras[0].to_string(),
         "switches": switches(&prepared),
         "actions": Value::from_iter(actions),
         "breaks": breaks(&prepared, &played),
         "window_us": [window.start.0, window.end.0],
+        "missed": Value::from_iter(missed),
+        "trace": trace(&ViewModel::of_state(&played.result)),
     });
-    if from.is_some() {
-        picture["trace"] = trace(&ViewModel::of_state(&played.result));
-    }
     // The callback ends searches that take too long. The costs are no search, so its result does not apply.
     report(&picture);
-    Ok(costs::costs(&played.result))
+    Ok(Costs::of(&played.result).json())
+}
+
+/// Returns the path of each step that a run has missed, with a sentence about it. `run` names that run.
+pub(super) fn missed_in_words(prepared: &Prepared, played: &Played, run: &str) -> Vec<(Path, String)> {
+    let mut all = Vec::new();
+    for_each_missed(&mut prepared.ready.scenario().steps.clone(), played, &mut |step, path| {
+        let step = in_words(step);
+        let sentence = match played.impossible.get(&path.to_string()) {
+            Some(reason) => format!("{step} is impossible in {run}: {reason}."),
+            None => format!("{step} is not met in {run}."),
+        };
+        all.push((path.clone(), sentence));
+    });
+    all
 }
 
 /// Lists the places at which the learner's faults can follow the file's steps. Each has the number of steps before it,

@@ -4,8 +4,10 @@ use kafka::collections::{SortedMap, SortedSet};
 use kafka::ids::{NodeId, Offset, TopicPartition};
 use kafka::log::partition_log::BatchInfo;
 use kafka::time::Time;
+use serde::Serialize;
 use serde_json::{Value, json};
 use simulator::base::facts::EventId;
+use simulator::causes::harm::Record;
 use simulator::history::accounts::audit::{AuditedRecord, RecordFate};
 use simulator::history::accounts::consumed::Reader;
 use simulator::history::accounts::ledger::Outcome;
@@ -13,27 +15,94 @@ use simulator::history::consumption::ReaderFigures;
 use simulator::language::grammar::file::DeclaredLoss;
 use simulator::runner::RunResult;
 use simulator::story::timeline::{Cell, Replica, ReplicaRole, Series, Timeline};
+use std::ops::Range;
+
+/// What has happened to a record.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Fate {
+    Lost,
+    Failed,
+    Duplicated,
+    Repeated,
+    Skipped,
+}
 
 /// Consecutive records to which the same thing has happened.
 pub(super) struct RecordCost {
-    /// `lost`, `failed`, `duplicated`, `repeated` or `skipped`.
-    kind: &'static str,
-    at: Time,
-    partition: TopicPartition,
+    pub kind: Fate,
+    pub at: Time,
+    pub partition: TopicPartition,
     /// The name that the story gives the records, if they have one of their own.
     name: Option<String>,
     /// The offset of the first record. `None` if no log has ever had it.
     offset: Option<Offset>,
-    count: u64,
+    pub count: u64,
     /// A clause that says how it happened.
     reason: String,
-    /// For lost records, the leader that had appended them.
-    leader: Option<NodeId>,
+    /// The first record, if its life can be followed.
+    pub record: Option<Record>,
+    /// For records that were lost or have failed, the time of their `send()`.
+    sent: Option<Time>,
+}
+
+/// What identifies a record with its fate, also in a run with other faults. A loss gives its offset to another record.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Identity {
+    Sent(Fate, TopicPartition, Time),
+    Stored(Fate, TopicPartition, Offset),
 }
 
 impl RecordCost {
+    /// Creates the cost of the records at some offsets. `reader` is the one that it matters to.
+    fn of_stored(
+        (kind, at): (Fate, Time),
+        (partition, offsets): (TopicPartition, Range<Offset>),
+        reader: Option<&Reader>,
+        reason: String,
+    ) -> RecordCost {
+        let record = Some(Record::Stored { partition, offset: offsets.start, reader: reader.cloned() });
+        let (offset, count) = (Some(offsets.start), (offsets.end - offsets.start) as u64);
+        RecordCost { kind, at, partition, name: None, offset, count, reason, record, sent: None }
+    }
+
+    /// Returns what identifies the cost, also in a longer run of the same session.
+    pub fn id(&self) -> String {
+        let first = self.identities().next().expect("a cost has a record");
+        format!("{first:?} {}", self.at.0)
+    }
+
+    pub fn identities(&self) -> impl Iterator<Item = Identity> {
+        (0..self.count as i64).map(|index| match self.sent {
+            Some(sent) => Identity::Sent(self.kind, self.partition, sent),
+            None => Identity::Stored(
+                self.kind,
+                self.partition,
+                self.offset.expect("a log has the record") + index,
+            ),
+        })
+    }
+
+    /// Returns whether the same has happened to other records of the partition.
+    pub fn is_like(&self, other: &RecordCost) -> bool {
+        (self.kind, self.partition, &self.reason) == (other.kind, other.partition, &other.reason)
+    }
+
+    /// Returns a clause which says that this happens to more records.
+    pub fn in_words(&self) -> String {
+        let fate = match self.kind {
+            Fate::Lost => "lost",
+            Fate::Failed => "not acknowledged",
+            Fate::Duplicated => "written twice",
+            Fate::Repeated => "processed again",
+            Fate::Skipped => "skipped",
+        };
+        format!("more records of {} are {fate}", self.partition)
+    }
+
     pub fn json(&self) -> Value {
         json!({
+            "id": self.id(),
             "kind": self.kind,
             "at_us": self.at.0,
             "partition": self.partition.to_string(),
@@ -41,7 +110,6 @@ impl RecordCost {
             "offset": self.offset.map(|offset| offset.0),
             "count": self.count,
             "reason": self.reason,
-            "leader": self.leader.map(|node| node.0),
         })
     }
 }
@@ -103,18 +171,20 @@ fn of_sends(result: &RunResult, timeline: &Timeline, copies: &Copies<'_>) -> Vec
         let (kind, at, reason) = match (&record.fate, &send.outcome) {
             (RecordFate::Lost { declared, .. }, _) => {
                 let at = time_of_loss(send.at + send.waited(result.ended), &record, timeline, copies);
-                ("lost", at, reason_of_loss(declared.and_then(DeclaredLoss::parse)).to_owned())
+                (Fate::Lost, at, reason_of_loss(declared.and_then(DeclaredLoss::parse)).to_owned())
             }
-            (_, Outcome::Failed(at, ..)) => {
-                ("failed", *at, format!("`send()` has told the application: {}", record.result.error_name()))
-            }
+            (_, Outcome::Failed(at, ..)) => (
+                Fate::Failed,
+                *at,
+                format!("`send()` has told the application: {}", record.result.error_name()),
+            ),
             _ => continue,
         };
         let offset = record.offsets().map(|offsets| Offset(offsets.start));
         let name = record.is_named.then(|| record.name.to_string());
-        let AuditedRecord { partition, count, batch, .. } = record;
-        let leader = batch.and_then(|batch| Some(copies.of(partition, &batch).first()?.0));
-        costs.push(RecordCost { kind, at, partition, name, offset, count, reason, leader });
+        let AuditedRecord { partition, count, .. } = record;
+        let (record, sent) = (Some(Record::Sent(send.id)), Some(send.at));
+        costs.push(RecordCost { kind, at, partition, name, offset, count, reason, record, sent });
     }
     costs
 }
@@ -170,16 +240,14 @@ fn duplicates(timeline: &Timeline, copies: &Copies<'_>) -> Vec<RecordCost> {
             {
                 continue;
             }
-            costs.push(RecordCost {
-                kind: "duplicated",
-                at: timeline.time(cell.from),
-                partition: *partition,
-                name: None,
-                offset: Some(batch.info.base_offset),
-                count: (batch.info.last_offset - batch.info.base_offset + 1) as u64,
-                reason: "the producer has sent them again, although the log had them".to_owned(),
-                leader: None,
-            });
+            let records = (*partition, batch.info.base_offset..batch.info.last_offset + 1);
+            let reason = "the producer has sent them again, although the log had them".to_owned();
+            costs.push(RecordCost::of_stored(
+                (Fate::Duplicated, timeline.time(cell.from)),
+                records,
+                None,
+                reason,
+            ));
         }
     }
     costs
@@ -188,17 +256,9 @@ fn duplicates(timeline: &Timeline, copies: &Copies<'_>) -> Vec<RecordCost> {
 /// Lists the records that a reader has processed again.
 fn repetitions(reader: &ReaderFigures) -> impl Iterator<Item = RecordCost> {
     reader.repetitions.iter().map(|repetition| {
-        let count = (repetition.offsets.end - repetition.offsets.start) as u64;
-        RecordCost {
-            kind: "repeated",
-            at: repetition.at,
-            partition: repetition.partition,
-            name: None,
-            offset: Some(repetition.offsets.start),
-            count,
-            reason: format!("{} had processed them before", reader.name),
-            leader: None,
-        }
+        let records = (repetition.partition, repetition.offsets.clone());
+        let reason = format!("{} had processed them before", reader.name);
+        RecordCost::of_stored((Fate::Repeated, repetition.at), records, Some(&reader.reader), reason)
     })
 }
 
@@ -211,18 +271,15 @@ fn redeliveries(timeline: &Timeline) -> Vec<RecordCost> {
             let ranges = window.iter().flat_map(|window| &window.ranges);
             for range in ranges.filter(|range| range.holder.is_some() && range.count > 1) {
                 let new = (range.first..=range.last).filter(|offset| known.insert((*offset, range.count)));
-                costs.extend(new.map(|offset| RecordCost {
-                    kind: "repeated",
-                    at: timeline.time(*event),
-                    partition: *partition,
-                    name: None,
-                    offset: Some(Offset(offset)),
-                    count: 1,
-                    reason: format!(
-                        "share group {group} had delivered them before, without an acknowledgement"
-                    ),
-                    leader: None,
-                }));
+                for offset in new {
+                    let records = (*partition, Offset(offset)..Offset(offset + 1));
+                    let reason =
+                        format!("share group {group} had delivered them before, without an acknowledgement");
+                    let cost =
+                        RecordCost::of_stored((Fate::Repeated, timeline.time(*event)), records, None, reason);
+                    // The life of a record has no share groups.
+                    costs.push(RecordCost { record: None, ..cost });
+                }
             }
         }
     }
@@ -261,24 +318,17 @@ fn skips(
                 let deleted = starts.filter_map(|start| first_event(start, appended, &is_beyond)).min();
                 let is_deleted_first =
                     deleted.is_some_and(|deleted| passed.is_none_or(|passed| deleted <= passed));
-                let count = (range.end - range.start) as u64;
-                costs.push(RecordCost {
-                    kind: "skipped",
-                    at: passed
-                        .into_iter()
-                        .chain(deleted)
-                        .min()
-                        .map_or(result.ended, |event| timeline.time(event)),
-                    partition: *partition,
-                    name: None,
-                    offset: Some(range.start),
-                    count,
-                    reason: match is_deleted_first {
-                        true => format!("they were deleted before {} read them", reader.name),
-                        false => format!("{} has moved past them without processing them", reader.name),
-                    },
-                    leader: None,
-                });
+                let at = passed
+                    .into_iter()
+                    .chain(deleted)
+                    .min()
+                    .map_or(result.ended, |event| timeline.time(event));
+                let reason = match is_deleted_first {
+                    true => format!("they were deleted before {} read them", reader.name),
+                    false => format!("{} has moved past them without processing them", reader.name),
+                };
+                let records = (*partition, range);
+                costs.push(RecordCost::of_stored((Fate::Skipped, at), records, Some(&reader.reader), reason));
             }
         }
     }

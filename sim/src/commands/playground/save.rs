@@ -16,7 +16,7 @@ pub(super) fn save(session: &Session) -> Result<Value, Problem> {
     let played = prepared.play(Observe::default())?;
     let mut scenario = prepared.ready.scenario().clone();
     // A step that was missed must not end a run of the file.
-    for_each_missed(&mut scenario.steps, &played, &mut |step| {
+    for_each_missed(&mut scenario.steps, &played, &mut |step, _| {
         *step = Step::AllowNoEffect(Box::new(step.clone()))
     });
     scenario.title = format!("A session of trial play, from {}", session.subject.name);

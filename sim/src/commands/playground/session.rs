@@ -6,18 +6,18 @@
 use super::subject::Subject;
 use crate::input::parse::read_text;
 use kafka::era::Era;
-use kafka::time::Micros;
+use kafka::time::{Micros, Time};
 use serde::Deserialize;
 use simulator::checkers::PROPERTIES;
 use simulator::language::check::broker_settings::remove_ignored;
-use simulator::language::check::challenge::{allows_changes, allows_step, is_liveness};
+use simulator::language::check::challenge::{allows_changes, allows_kind, allows_step, is_liveness};
 use simulator::language::check::names::Client;
 use simulator::language::check::validate::ValidScenario;
-use simulator::language::grammar::challenge::{Challenge, FaultKind};
+use simulator::language::grammar::challenge::{Challenge, FaultKind, Solution};
 use simulator::language::grammar::cluster::ClientSpec;
 use simulator::language::grammar::file::{Phases, Scenario};
 use simulator::language::grammar::step::{Kind, Step};
-use simulator::language::grammar::words::{Span, Table};
+use simulator::language::grammar::words::{Setting, Span, Table};
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Path;
 use simulator::runner::played::{Observe, Played, play};
@@ -25,6 +25,9 @@ use simulator::runner::{first_era, seed_of};
 
 /// How long a scenario runs after its last fault, unless the learner watches for longer.
 pub(super) const AFTERWARDS: Micros = Micros(30_000_000);
+
+/// The page ends a session this long after the file's steps.
+pub(super) const LONGEST: Micros = Micros(1_800_000_000);
 
 #[derive(Clone, Deserialize, Default, Debug)]
 #[serde(default, deny_unknown_fields)]
@@ -92,16 +95,30 @@ impl Session {
         Ok(Prepared { file, ready, seed, setup, keeps, last_wait })
     }
 
+    /// Returns the session that goes on for longer.
+    pub fn extended(&self, time: Micros) -> Session {
+        let mut longer = self.clone();
+        wait(&mut longer.steps, time);
+        longer
+    }
+
+    /// Returns the session that a challenge's solution describes.
+    pub fn of_solution(file: &Subject, solution: &Solution) -> Session {
+        let set = solution.set.0.iter().map(|(name, Setting(value))| format!("{name}={value}")).collect();
+        let subject = Subject { era: solution.era.clone().unwrap_or_default(), set, ..file.clone() };
+        Session { subject, keeps: None, steps: solution.steps.clone() }
+    }
+
     fn check_allowed(&self, file: &ValidScenario) -> Result<(), Problem> {
         let Some(challenge) = &file.scenario().challenge else {
             let is_of_network = |step: &Step| {
                 matches!(step, Step::SlowLink(_) | Step::Restart(_) | Step::Advertise(_) | Step::DnsOutage(_))
             };
             let mut others = self.steps.iter().filter(|step| !is_of_network(step));
-            return others.try_for_each(|step| allows_step(&FaultKind::ALL, &[], step));
+            return others.try_for_each(|step| allows_kind(&FaultKind::ALL, step));
         };
         for step in &self.steps {
-            allows_step(&challenge.faults, &challenge.nodes, step)?;
+            allows_step(challenge, &file.names, step)?;
         }
         let release = Some(first_era(file).release).filter(|release| *release != file.eras[0].release);
         allows_changes(challenge, release, &self.subject.given()?)
@@ -115,6 +132,15 @@ impl Prepared {
 
     pub fn play<'a>(&'a self, observe: Observe<'a>) -> Result<Played, Problem> {
         play(&self.ready, self.seed, observe)
+    }
+
+    /// Plays the session without the steps at some indexes, and records what its costs are computed from.
+    pub fn record_without(&self, indexes: &[usize]) -> Result<Played, Problem> {
+        let mut scenario = self.ready.scenario().clone();
+        let steps = scenario.steps.into_iter().enumerate();
+        scenario.steps = steps.filter(|(index, _)| !indexes.contains(index)).map(|(_, step)| step).collect();
+        let ready = ValidScenario::of(scenario, &self.ready.parsed.source.name).map_err(without_place)?;
+        play(&ready, self.seed, Observe { window: Some(Time::ZERO..Time::ZERO), ..Observe::default() })
     }
 }
 
@@ -186,15 +212,15 @@ fn without_place(problem: Problem) -> Problem {
 
 /// Calls `visit` for each step that was impossible in a run, or whose condition stayed false. Leaves out the steps for
 /// which the file allows that.
-pub(super) fn for_each_missed(steps: &mut [Step], played: &Played, visit: &mut dyn FnMut(&mut Step)) {
-    fn within(steps: &mut [Step], path: &Path, played: &Played, visit: &mut dyn FnMut(&mut Step)) {
+pub(super) fn for_each_missed(steps: &mut [Step], played: &Played, visit: &mut dyn FnMut(&mut Step, &Path)) {
+    fn within(steps: &mut [Step], path: &Path, played: &Played, visit: &mut dyn FnMut(&mut Step, &Path)) {
         for (index, step) in steps.iter_mut().enumerate() {
             let path = path.index(index);
             if let Step::When(when) = step.bare_mut() {
                 within(&mut when.steps, &path.key("when").key("do"), played, visit);
             }
             if played.missed_steps.contains(&path.to_string()) && !matches!(step, Step::AllowNoEffect(_)) {
-                visit(step);
+                visit(step, &path);
             }
         }
     }
@@ -202,7 +228,7 @@ pub(super) fn for_each_missed(steps: &mut [Step], played: &Played, visit: &mut d
 }
 
 /// Appends a wait, or extends the wait at the end.
-pub(super) fn wait(steps: &mut Vec<Step>, time: Micros) {
+fn wait(steps: &mut Vec<Step>, time: Micros) {
     match steps.last_mut() {
         Some(Step::RunFor(Span(last))) => *last = *last + time,
         _ if time > Micros::ZERO => steps.push(Step::RunFor(Span(time))),

@@ -1,7 +1,6 @@
-//! Tests the sessions of learners: their challenges, their costs, and the files in which they are saved.
+//! Tests the sessions of learners: what they may do, their costs, and the files in which they are saved.
 
 use super::answer;
-use crate::commands::view::tour;
 use serde_json::{Value, json};
 use simulator::language::builtin;
 
@@ -9,18 +8,18 @@ fn ask(question: &Value) -> Value {
     answer(&question.to_string(), &mut |_| true)
 }
 
-fn answer_to(question: &Value) -> Value {
+pub(super) fn answer_to(question: &Value) -> Value {
     let mut response = ask(question);
     assert!(response["problems"].is_null(), "{}", response["text"]);
     response["answer"].take()
 }
 
-fn text_of(name: &str) -> &'static str {
+pub(super) fn text_of(name: &str) -> &'static str {
     builtin::text(&builtin::path_of(name)).unwrap()
 }
 
 /// Returns the session that does what `actions` says, in the format of a challenge's solution, and then waits.
-fn session(name: &str, actions: &Value) -> Value {
+pub(super) fn session(name: &str, actions: &Value) -> Value {
     let plain = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     let settings = actions["set"].as_object().into_iter().flatten();
     let set = Value::from_iter(settings.map(|(name, value)| format!("{name}={}", plain(value))));
@@ -30,18 +29,16 @@ fn session(name: &str, actions: &Value) -> Value {
     json!({ "subject": { "name": name, "text": text_of(name), "era": era, "set": set }, "steps": steps })
 }
 
-fn solution_of(name: &str) -> Value {
+pub(super) fn solution_of(name: &str) -> Value {
     text_of(name).parse::<Value>().unwrap()["challenge"]["solution"].take()
 }
 
-fn is_solved(name: &str, actions: &Value) -> bool {
-    answer_to(&json!({ "do": "judge", "session": session(name, actions) }))["is_solved"] == true
-}
-
-/// Returns steps from words such as `2s, kill broker-0, cut broker-0 broker-1`.
-fn steps(words: &str) -> Value {
+/// Returns steps from words such as `2s, kill broker-0, cut broker-0 broker-1`. `move` is a restart with a new
+/// address.
+pub(super) fn steps(words: &str) -> Value {
     let step = |words: &str| match words.split(' ').collect::<Vec<_>>()[..] {
         [time] => json!({ "run_for": time }),
+        ["move", node] => json!({ "restart": { "node": node, "address": "new" } }),
         [verb, node] => json!({ verb: node }),
         [verb, from, to] => json!({ verb: { "from": from, "to": to } }),
         _ => panic!("{words}"),
@@ -49,65 +46,19 @@ fn steps(words: &str) -> Value {
     words.split(", ").map(step).collect()
 }
 
-/// For each challenge, a mistake that a learner is likely to make.
-fn attempts() -> [Value; 14] {
-    let with_steps = |words: &str| json!({ "steps": steps(words) });
-    [
-        with_steps("2s, kill broker-2"),
-        with_steps("2s, cut broker-0 broker-1, 50s, heal broker-0 broker-1"),
-        with_steps("2s, kill broker-1, 15s, restart broker-1"),
-        with_steps(
-            "2s, kill broker-0, 1s, restart broker-0, 15s, kill broker-1, 1s, restart broker-1, 15s, \
-             kill broker-2, 1s, restart broker-2",
-        ),
-        with_steps("2s, kill broker-0"),
-        json!({
-            "set": { "unclean.leader.election.enable": true },
-            "steps": steps("2500ms, kill broker-1, 13s, kill broker-0, 12s, restart broker-1"),
-        }),
-        with_steps("3s, kill broker-0, 9s, kill broker-1"),
-        with_steps("25s, kill producer-1"),
-        with_steps("2s, pause consumer-1, 3s, resume consumer-1"),
-        json!({ "set": { "partition.assignment.strategy": "RangeAssignor" } }),
-        with_steps("2s, kill broker-0"),
-        with_steps("2s, pause consumer-1, 8s, resume consumer-1"),
-        with_steps("2s, restart consumer-3"),
-        with_steps("2500ms, kill consumer-1"),
-    ]
+pub(super) fn costs_of(session: &Value) -> Value {
+    answer_to(&json!({ "do": "play", "session": session, "from_us": 0 }))
 }
 
-#[test]
-fn each_challenge_has_a_solution_that_passes_and_an_attempt_that_does_not() {
-    let lessons = tour::lessons();
-    assert_eq!(lessons.len(), attempts().len());
-    for (lesson, attempt) in lessons.iter().zip(attempts()) {
-        let name = lesson.challenge_name();
-        assert!(is_solved(&name, &solution_of(&name)), "the solution of {name}");
-        assert!(!is_solved(&name, &attempt), "the attempt at {name}");
-        assert!(!is_solved(&name, &json!({})), "{name} without an action");
-    }
-}
-
-#[test]
-fn the_switch_that_a_solved_challenge_suggests_prevents_the_loss() {
-    for (name, key, change) in [
-        ("challenges/05-acks", "set", json!({ "acks": "all" })),
-        ("challenges/07-high-watermark-truncation", "era", json!("0.11.0")),
-        ("challenges/12-retention", "set", json!({ "retention.ms": 600_000 })),
-    ] {
-        let mut actions = solution_of(name);
-        actions[key] = change;
-        assert!(!is_solved(name, &actions), "{name}");
-    }
-}
-
-#[test]
-fn a_goal_that_is_about_to_fail_does_not_solve_a_challenge() {
-    let name = "challenges/02-high-watermark";
-    let mut session = session(name, &json!({}));
-    session["steps"] = steps("2s, cut broker-0 broker-1, 20s");
-    let judgement = answer_to(&json!({ "do": "judge", "session": session }));
-    assert_eq!((&judgement["goals"], &judgement["is_solved"]), (&json!(["met", "met"]), &json!(false)));
+/// Returns the progress that a request reports.
+pub(super) fn progress_of(question: &Value) -> Vec<Value> {
+    let mut all = Vec::new();
+    let response = answer(&question.to_string(), &mut |progress| {
+        all.push(progress.clone());
+        true
+    });
+    assert!(response["problems"].is_null(), "{}", response["text"]);
+    all
 }
 
 #[test]
@@ -119,10 +70,10 @@ fn the_faults_of_the_network_are_allowed_outside_a_challenge() {
         { "advertise": { "node": "broker-1", "listener": "clients", "as": "localhost" } },
         { "restart": { "node": "broker-1", "address": "new" } }
     ]);
-    let judged = |name| ask(&json!({ "do": "judge", "session": session(name, &json!({ "steps": steps })) }));
-    let response = judged("tour/11-keys");
-    assert_eq!(response["answer"]["missed"], json!([]), "{response}");
-    let refusal = judged("challenges/01-replicas");
+    let played =
+        |name| json!({ "do": "play", "session": session(name, &json!({ "steps": steps })), "from_us": 0 });
+    assert_eq!(progress_of(&played("tour/11-keys"))[0]["missed"], json!([]));
+    let refusal = ask(&played("challenges/01-replicas"));
     assert!(
         refusal["text"].as_str().is_some_and(|text| text.contains("`slow_link` is not allowed")),
         "{refusal}"
@@ -138,6 +89,11 @@ fn a_challenge_refuses_what_it_does_not_allow() {
             "01-replicas",
             json!({ "steps": [{ "kill": "broker-1" }, { "restart": { "node": "broker-1", "address": "new" } }] }),
             "with `address` or `ready_after` is not allowed",
+        ),
+        (
+            "15-kubernetes-roll",
+            json!({ "steps": steps("kill broker-1, restart broker-1") }),
+            "gets a new address",
         ),
         ("02-high-watermark", json!({ "steps": steps("cut broker-0 producer-1") }), "only in broker-1"),
         ("01-replicas", json!({ "era": "3.9" }), "does not offer Kafka 3.9"),
@@ -192,8 +148,7 @@ fn a_challenge_that_needs_no_action_is_refused_and_a_wrong_solution_is_noted() {
 #[test]
 fn a_session_checks_the_safety_properties_of_its_file_and_says_what_it_cannot_judge() {
     let session = session("producer/default-idempotence-not-applied", &json!({}));
-    let judgement = answer_to(&json!({ "do": "judge", "session": session }));
-    assert_eq!(judgement["violates"][0]["name"], "exactly-once-append");
+    assert_eq!(costs_of(&session)["failures"][0]["id"], "exactly-once-append");
     let subject = json!({ "text": text_of("tour/10-rebalance-livelock") });
     let notes = answer_to(&json!({ "do": "open", "subject": subject }))["notes"].to_string();
     assert!(notes.contains("Not judged here") && notes.contains("group-converges"), "{notes}");
@@ -211,7 +166,7 @@ fn every_built_in_scenario_makes_a_valid_session() {
 #[test]
 fn a_record_counts_as_skipped_from_its_deletion_on() {
     let session = session("challenges/12-retention", &json!({ "steps": steps("2s, pause consumer-1") }));
-    let costs = answer_to(&json!({ "do": "play", "session": session }));
+    let costs = costs_of(&session);
     let times =
         Vec::from_iter(costs["records"].as_array().unwrap().iter().map(|it| it["at_us"].as_u64().unwrap()));
     // The consumer is paused at 7.5 s, and the topic keeps each record for 15 s.
@@ -235,7 +190,7 @@ fn the_costs_of_a_session_are_those_that_trial_run_finds_in_its_file() {
     );
     let mut kinds = Vec::new();
     for session in sessions {
-        let costs = answer_to(&json!({ "do": "play", "session": session }));
+        let costs = costs_of(&session);
         let saved = answer_to(&json!({ "do": "save", "session": session }));
         let ready = super::Subject { text: saved["text"].as_str().unwrap().to_owned(), ..Default::default() };
         let ready = ready.validated().unwrap();

@@ -11,6 +11,8 @@ pub mod bars;
 pub mod beside;
 mod details;
 #[cfg(feature = "cli")]
+pub mod diagnosis;
+#[cfg(feature = "cli")]
 pub mod mermaid;
 pub mod model;
 #[cfg(feature = "cli")]

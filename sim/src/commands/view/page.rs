@@ -51,6 +51,7 @@ const MODULES: &[&str] = &[
     include_str!("../../../page/subjects.js"),
     include_str!("../../../page/player.js"),
     include_str!("../../../page/filter.js"),
+    include_str!("../../../page/progress.js"),
     include_str!("../../../page/slides.js"),
     include_str!("../../../page/main.js"),
 ];

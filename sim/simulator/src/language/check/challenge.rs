@@ -11,6 +11,8 @@ use crate::checkers::findings::PropertyKind;
 use crate::language::grammar::challenge::{Challenge, FaultKind, Goal, LOST_RECORDS, Solution};
 use crate::language::grammar::file::{DeclaredLoss, Scenario};
 use crate::language::grammar::parsed::Parsed;
+use crate::language::grammar::step::addresses::NewAddress;
+use crate::language::grammar::step::restarts::Restart;
 use crate::language::grammar::step::{Cut, Link, Step};
 use crate::language::grammar::variations::WhatIf;
 use crate::language::grammar::words::{Many, Role, Setting, Table};
@@ -123,7 +125,7 @@ fn check_solution(
     for (index, step) in solution.steps.iter().enumerate() {
         let path = path.key("steps").index(index);
         step.check(names, &path)?;
-        allows_step(&challenge.faults, &challenge.nodes, step).map_err(|problem| (path, problem))?;
+        allows_step(challenge, names, step).map_err(|problem| (path, problem))?;
     }
     let era = solution.era.as_deref().map(eras::read).transpose();
     let era = era.map_err(|problem| (path.key("era"), problem))?;
@@ -132,12 +134,8 @@ fn check_solution(
     allows_changes(challenge, era.map(|era| era.release), &set).map_err(|problem| (path.clone(), problem))
 }
 
-/// Checks that a step is a wait, or injects or ends one of the `faults` in one of the `nodes`. An empty list of nodes
-/// means all.
-pub fn allows_step(faults: &[FaultKind], nodes: &[String], step: &Step) -> Result<(), Problem> {
-    if matches!(step, Step::RunFor(_)) {
-        return Ok(());
-    }
+/// Checks that a step is a wait, or injects or ends one of the `faults`.
+pub fn allows_kind(faults: &[FaultKind], step: &Step) -> Result<(), Problem> {
     let mut verbs = vec!["run_for"];
     for verb in faults.iter().flat_map(|fault| fault.verbs()) {
         if !verbs.contains(&verb) {
@@ -148,10 +146,29 @@ pub fn allows_step(faults: &[FaultKind], nodes: &[String], step: &Step) -> Resul
         let problem = Problem::new(format!("the step `{}` is not allowed here", step.verb()));
         return Err(problem.help(format!("expected {}", either(&verbs))));
     }
-    if matches!(step, Step::Restart(restart) if restart.address.is_some() || restart.ready_after.is_some()) {
-        let problem = Problem::new("a `restart` with `address` or `ready_after` is not allowed here");
-        return Err(problem.help("expected only the name of the node"));
+    Ok(())
+}
+
+/// Checks that a step is a wait, or injects or ends one of a challenge's faults in one of its nodes.
+pub fn allows_step(challenge: &Challenge, names: &Names, step: &Step) -> Result<(), Problem> {
+    allows_kind(&challenge.faults, step)?;
+    if matches!(step, Step::RunFor(_)) {
+        return Ok(());
     }
+    if let Step::Restart(Restart { node, address, ready_after }) = step {
+        let is_broker = names.brokers.iter().any(|broker| broker.name == node.to_string());
+        let moves = challenge.new_addresses && is_broker;
+        if moves && (*address != Some(NewAddress::New) || ready_after.is_some()) {
+            let problem =
+                Problem::new(format!("{node} gets a new address at each `restart` of this challenge"));
+            return Err(problem.help(format!(r#"expected {{ "node": "{node}", "address": "new" }}"#)));
+        }
+        if !moves && (address.is_some() || ready_after.is_some()) {
+            let problem = Problem::new("a `restart` with `address` or `ready_after` is not allowed here");
+            return Err(problem.help("expected only the name of the node"));
+        }
+    }
+    let nodes = &challenge.nodes;
     let hit = match step {
         Step::Cut(Cut { from, to, .. }) | Step::Heal(Link { from, to }) => {
             // Every link needs a listed end, so one of the two sides must consist of listed nodes.

@@ -14,7 +14,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Challenge {
-    /// The goals. The challenge is solved when all are met, and are still met 30 s later.
+    /// The goals. The challenge is solved when all are met, are still met 30 s later, and none fails however long the
+    /// learner then waits.
     #[serde(with = "As::<List<Goal>>")]
     pub goals: Vec<Goal>,
     /// A hint, which the learner can open.
@@ -27,6 +28,10 @@ pub struct Challenge {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[serde(with = "As::<List<String>>")]
     pub nodes: Vec<String>,
+    /// If true, a broker that the learner restarts gets a new address, as a pod does in Kubernetes. Each such `restart`
+    /// in `solution` needs `"address": "new"`. Default: false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub new_addresses: bool,
     /// The settings that the learner may change, each with its values. The names are those of the `--set` option.
     #[serde(default, skip_serializing_if = "Table::is_empty")]
     pub switches: Table<Many<Setting>>,
@@ -91,7 +96,7 @@ pub enum FaultKind {
 }
 
 /// The actions that solve a challenge.
-#[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
+#[derive(Clone, Default, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Solution {
     /// The Kafka release to choose.

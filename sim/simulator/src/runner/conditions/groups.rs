@@ -102,6 +102,9 @@ impl Evaluate<String> for claim::CaughtUp {
         });
         vec![match &behind.collect::<Vec<_>>()[..] {
             [] if observed.has_caught_up(group) => format!("group {name} has no lag"),
+            [] if group.members.is_empty() && group.offsets.is_empty() => {
+                format!("group {name} has no member, and has committed no offset")
+            }
             [] if observed.partitions_of(group).next().is_none() => format!("group {name} consumes no topic"),
             [] => format!("group {name} has not read the records above the high watermark"),
             behind => format!("group {name} has {}", few(behind, ", ")),

@@ -1,6 +1,7 @@
 //! Evaluates the conditions on a partition's metadata: its leader, ISR and eligible leader replicas.
 
 use super::Evaluate;
+use crate::base::layout::enumerated;
 use crate::language::grammar::condition::claim;
 use crate::language::grammar::condition::partitions::{ElrIs, IsrIs, LeaderIs, StateIs};
 use crate::language::grammar::words::Role;
@@ -51,7 +52,15 @@ impl Evaluate<IsrIs> for claim::Isr {
     }
 
     fn what_is(is: &IsrIs, watch: &Watch<'_>) -> Vec<String> {
-        vec![watch.observed().state_in_words(is.of.0)]
+        let (observed, partition) = (watch.observed(), is.of.0);
+        let Some((state, _)) = observed.state(partition) else {
+            return vec![observed.state_in_words(partition)];
+        };
+        let names = Vec::from_iter(state.isr.iter().map(|broker| observed.name(*broker)));
+        vec![match &names[..] {
+            [] => format!("the ISR of {partition} is empty"),
+            names => format!("the ISR of {partition} has {}", enumerated(names)),
+        }]
     }
 }
 

@@ -13,6 +13,7 @@ mod messages;
 mod sampling;
 mod traffic;
 
+pub(crate) use details::timers::awaited as awaited_timers;
 pub use details::{Batch, Impairment, Machines, Storage};
 pub use logs::Removal;
 pub use logs::{Cell, Log};

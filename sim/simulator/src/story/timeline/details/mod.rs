@@ -12,7 +12,7 @@ mod quorum;
 mod real_members;
 mod shares;
 mod storage;
-mod timers;
+pub(crate) mod timers;
 
 pub use batches::Batch;
 pub use network::Impairment;

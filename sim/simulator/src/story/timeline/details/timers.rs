@@ -34,7 +34,7 @@ pub struct Timer {
 }
 
 /// Returns the timers that the cluster is waiting for.
-pub(super) fn awaited(
+pub(crate) fn awaited(
     nodes: &Nodes,
     machines: &dyn Machines,
     member_ids: &SortedMap<Arc<str>, NodeId>,
