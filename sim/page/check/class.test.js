@@ -131,7 +131,7 @@ const TESTS = {
     await verdict.getByText("Solved.", { exact: true }).waitFor();
     assert.deepEqual(await unreachableControls(page), []);
     await page.getByLabel("acks").selectOption("all");
-    await verdict.getByText("Not solved.").waitFor();
+    await verdict.getByText("Not solved yet.").waitFor();
     assert.equal(await page.locator(".goals .met").count(), 0);
     assert(await isInView(verdict));
     assert(await isInView(page.locator(".goals li")));

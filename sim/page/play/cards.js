@@ -225,7 +225,9 @@ export class Cards {
     return [
       others.length > 0 && `Shared with ${few(names)}.`,
       typeof without === "number" && `Without this step: ${inTenths(without)}.`,
-      isChecked && !need && "The run without this step has this cost too.",
+      isChecked &&
+        !need &&
+        (others.length > 0 ? "The others cause it also without this step." : "It also arises without this step."),
     ];
   }
 
@@ -285,7 +287,7 @@ export class Cards {
     const problem = difference?.problem ?? (difference ? "" : this.needs.problem);
     if (problem) return `Not judged, because there is no run without this step: ${problem}.`;
     if (!difference || !this.costs) return "Running the session without this step…";
-    if (difference.needs.length > 0) return "No cost yet.";
+    if (difference.needs.length > 0) return "Its cost is still to come.";
     if (difference.with?.length) return `With this step, and not without it: ${difference.with.join("; ")}.`;
     if (difference.without) return `Without this step, ${difference.without}.`;
     const time = difference.until_us >= this.micros ? "so far" : `until ${inTenths(difference.until_us)}`;

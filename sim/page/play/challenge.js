@@ -7,12 +7,17 @@ import { rememberSolved } from "../progress.js";
 const STATES = { met: "met", open: "not met yet", failed: "failed" };
 
 /** The first words of each verdict but that of a solved challenge. */
-const HEADINGS = { failed: "Not solved.", refused: "Not solved.", endangered: "Careful.", waiting: "Keep watching." };
+const HEADINGS = {
+  failed: "Not solved.",
+  refused: "Not solved yet.",
+  endangered: "Careful.",
+  waiting: "Keep watching.",
+};
 
 /** What the learner can do after a verdict. @type {Record<string, string>} */
 const ADVICE = {
   failed: "Drag the time axis back and act differently, or start again.",
-  refused: "Do something more, drag the time axis back, or start again.",
+  refused: "It takes a further step, or other ones.",
 };
 
 export class ChallengePanel {

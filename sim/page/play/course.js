@@ -35,8 +35,9 @@ function startLink() {
   const { lesson, key } = lastSlide();
   const last = lessons.findIndex(({ name }) => name === lesson);
   const unsolved = lessons.filter(({ challenge }) => !solved.includes(challenge.name));
-  const next = unsolved.find((one) => lessons.indexOf(one) >= last) ?? unsolved[0] ?? lessons[0];
-  const isBegun = next.name === lesson && unsolved.length > 0;
+  if (unsolved.length === 0) return h("b", {}, "You have solved every challenge.");
+  const next = unsolved.find((one) => lessons.indexOf(one) >= last) ?? unsolved[0];
+  const isBegun = next.name === lesson;
   return h(
     "a",
     { class: "start", href: `../${next.name}.html${isBegun ? `#${key}` : ""}` },

@@ -15,42 +15,59 @@ function checksum(text) {
   return (sum >>> 0).toString(36);
 }
 
-/** @returns {Entry} */
-export const currentEntry = () => history.state ?? {};
+export class SessionHistory {
+  /** @param {string} text the scenario file */
+  constructor(text) {
+    this.checksum = checksum(text);
+    /** Whether the browser has gone to another entry, which the page has not read yet. */
+    this.isAhead = false;
+    /** Whether the address has steps that the page could not play. */
+    this.isUnplayed = false;
+  }
 
-/**
- * Begins a new entry with the same address.
- * @param {number} micros the moment to which Back returns
- * @param {Entry} entry
- */
-export function beginEntry(micros, entry = {}) {
-  history.replaceState({ micros }, "");
-  history.pushState(entry, "");
-}
+  /** @returns {Entry} */
+  get entry() {
+    return history.state ?? {};
+  }
 
-/**
- * @param {Partial<Session> | null} session null if the learner has done nothing
- * @param {string} text the scenario file
- */
-export function keepSession(session, text) {
-  const words = new URLSearchParams(location.hash.slice(1));
-  words.delete("session");
-  if (session) words.set("session", JSON.stringify({ ...session, checksum: checksum(text) }));
-  history.replaceState(history.state, "", words.size > 0 ? `#${words}` : location.pathname);
-}
+  /**
+   * Returns the session of the address, and whether it was made with another text of the scenario file.
+   * @returns {{ session: Partial<Session>, isOfOtherText: boolean }}
+   * @throws if the address has only a part of a session
+   */
+  read() {
+    this.isAhead = false;
+    try {
+      const words = new URLSearchParams(location.hash.slice(1));
+      const { checksum: kept, ...session } = JSON.parse(words.get("session") ?? "{}");
+      return { session, isOfOtherText: kept !== undefined && kept !== this.checksum };
+    } catch (cause) {
+      throw new Error("the link is incomplete", { cause });
+    }
+  }
 
-/**
- * Returns the session of the address, and whether it was made with another text of the scenario file.
- * @param {string} text
- * @returns {{ session: Partial<Session>, isOfOtherText: boolean }}
- * @throws if the address has only a part of a session
- */
-export function keptSession(text) {
-  try {
+  /**
+   * Begins a new entry with the same address.
+   * @param {number} micros the moment to which Back returns
+   * @param {Entry} entry
+   */
+  beginEntry(micros, entry = {}) {
+    if (this.isAhead) return;
+    history.replaceState({ micros }, "");
+    history.pushState(entry, "");
+  }
+
+  /**
+   * Writes a session into the address. It never replaces steps that the page is not showing.
+   * @param {Partial<Session> | null} session null if the learner has done nothing
+   */
+  keep(session) {
+    if (this.isAhead || (this.isUnplayed && !session)) return;
+    if (this.isUnplayed) history.pushState({}, "");
+    this.isUnplayed = false;
     const words = new URLSearchParams(location.hash.slice(1));
-    const { checksum: kept, ...session } = JSON.parse(words.get("session") ?? "{}");
-    return { session, isOfOtherText: kept !== undefined && kept !== checksum(text) };
-  } catch (cause) {
-    throw new Error("the link is incomplete. Copy the whole address, which ends with %7D", { cause });
+    words.delete("session");
+    if (session) words.set("session", JSON.stringify({ ...session, checksum: this.checksum }));
+    history.replaceState(history.state, "", words.size > 0 ? `#${words}` : location.pathname);
   }
 }

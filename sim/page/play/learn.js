@@ -13,7 +13,7 @@ import { Clerk } from "./clerk.js";
 import { Comparison } from "./comparison.js";
 import { Details } from "./details.js";
 import { download, messageOf } from "./files.js";
-import { beginEntry, currentEntry, keepSession, keptSession } from "./history.js";
+import { SessionHistory } from "./history.js";
 import { Judge } from "./judge.js";
 import { Needs } from "./needs.js";
 import { newsOf } from "./news.js";
@@ -121,6 +121,7 @@ export class Playground {
       },
     );
     this.notice = this.board.notice;
+    this.history = new SessionHistory(file.text);
     this.details = new Details();
     this.detailsButton = h("button", { type: "button", "data-do": "details", "aria-pressed": "false" }, "Details");
   }
@@ -158,6 +159,7 @@ export class Playground {
       requestAnimationFrame(frame);
     };
     requestAnimationFrame(frame);
+    if (this.history.entry.hasDetails) this.onAddress();
     this.judge?.keepJudging(() => cutAt(this.current.session, this.current.picture, this.micros));
   }
 
@@ -167,32 +169,32 @@ export class Playground {
     return this.shown;
   }
 
-  /** Shows the session of the address. If that cannot be played, it stays in the previous entry of the history. */
+  /** Shows the session of the address, unless the page has it. If that cannot be played, it shows a fresh one. */
   async loadAddress() {
     const fresh = freshSession(this.opening);
-    const { micros } = currentEntry();
+    const { micros } = this.history.entry;
     try {
-      const { session, isOfOtherText } = keptSession(this.file.text);
-      await this.load({ ...fresh, ...session }, { near: micros ?? 0, timeOf: (it) => micros ?? replayTime(it) });
+      this.history.isUnplayed = false;
+      const { session: kept, isOfOtherText } = this.history.read();
+      const session = { ...fresh, ...kept };
+      if (this.shown && attemptOf(session) === attemptOf(this.shown.session)) return;
+      await this.load(session, { near: micros ?? 0, timeOf: (it) => micros ?? replayTime(it) });
       if (isOfOtherText)
         this.notice.say("These steps were made with another text of the file. They play on the present one.", "plain");
     } catch (error) {
-      await this.load(fresh, { near: 0, timeOf: replayTime, erases: true });
-      this.notice.say(`The steps in the address cannot be played: ${messageOf(error)}. Back returns to that address.`);
+      this.history.isUnplayed = true;
+      await this.load(fresh, { near: 0, timeOf: replayTime });
+      this.notice.say(`The steps in the address cannot be played: ${messageOf(error)}.`);
     }
   }
 
   /** Follows the browser's Back and Forward. */
   onAddress() {
+    this.history.isAhead = true;
     this.enqueue("Returning…", async () => {
-      const hadDetails = !this.details.element.hidden;
-      const { hasDetails = false } = currentEntry();
-      if (hasDetails || hadDetails) {
-        await this.showDetails(hasDetails);
-        return;
-      }
       this.notice.say("");
       await this.loadAddress();
+      await this.showDetails(this.history.entry.hasDetails ?? false);
     });
   }
 
@@ -228,7 +230,7 @@ export class Playground {
   /** @param {Shown} shown @param {Transition} transition */
   show(shown, { timeOf, hasSamePast = false, erases = false }) {
     const { session, picture, run } = shown;
-    if (erases) beginEntry(this.micros);
+    if (erases) this.history.beginEntry(this.micros);
     if (timeOf) {
       const past = hasSamePast ? this.current.picture.actions.filter(({ at_us: at }) => at <= this.micros) : [];
       this.needs.beginAttempt(
@@ -244,7 +246,7 @@ export class Playground {
     const hasActed = attemptOf(session) !== attemptOf(freshSession(this.opening));
     // A session that has all steps of the file also has those that an edit adds.
     const keeps = session.keeps === this.opening.keeps ? undefined : session.keeps;
-    keepSession(hasActed ? { ...session, keeps } : null, this.file.text);
+    this.history.keep(hasActed ? { ...session, keeps } : null);
     this.board.showSession(shown, hasActed);
     this.comparison.show(session, run);
     this.draw();
@@ -362,11 +364,12 @@ export class Playground {
       return;
     }
     await this.showDetails(true);
-    beginEntry(this.micros, { hasDetails: true });
+    this.history.beginEntry(this.micros, { micros: this.micros, hasDetails: true });
   }
 
   /** @param {boolean} opens */
   async showDetails(opens) {
+    if (!opens && this.details.element.hidden) return;
     if (opens)
       await this.details.show(this.clerk, { name: "session.json", text: (await this.saved()).text }, this.micros);
     this.details.element.hidden = !opens;

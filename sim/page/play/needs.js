@@ -33,6 +33,8 @@ export class Needs {
     this.problem = "";
     /** The session to ask about next. @type {object | null} */
     this.wanted = null;
+    /** The session that was last to be checked, as text. */
+    this.latest = "";
     this.isAsking = false;
     /** Counts the attempts. An answer about an earlier one is dropped. */
     this.attempt = 0;
@@ -53,12 +55,15 @@ export class Needs {
     this.differences.clear();
     this.problem = "";
     this.wanted = null;
+    this.latest = "";
     this.attempt++;
     if (this.isAsking) this.clerk.stop("the learner has acted");
   }
 
   /** Checks a session as soon as the previous check has ended. @param {object} session as a request has it */
   async check(session) {
+    if (JSON.stringify(session) === this.latest) return;
+    this.latest = JSON.stringify(session);
     this.wanted = session;
     if (this.isAsking) return;
     this.isAsking = true;

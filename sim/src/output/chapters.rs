@@ -14,7 +14,7 @@ pub(super) struct Chapter {
 pub(super) const CHAPTERS: &[Chapter] = &[
     Chapter {
         name: "tour",
-        about: "fourteen lessons for readers who are new to Kafka",
+        about: "fifteen lessons for readers who are new to Kafka",
         order: &[
             "01-replicas",
             "02-high-watermark",

@@ -15,6 +15,7 @@ use crate::story::timeline::awaited_timers;
 use kafka::collections::SortedMap;
 use kafka::ids::TopicPartition;
 use kafka::time::{Micros, Time};
+use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 /// An outcome counts as settled after this time without progress. The longest default timeouts of Kafka's clients and
@@ -24,8 +25,13 @@ const SETTLING_TIME: Micros = Micros::from_millis(360_000);
 /// The interval at which a run that settles looks at its progress.
 const STRIDE: Micros = Micros::from_millis(10_000);
 
+/// A settled run ends at an arbitrary moment. A condition that comes and goes, as `caught_up` does with each commit,
+/// counts as true in the end if it was within this time.
+const RECURRENCE: Micros = Micros::from_millis(30_000);
+
 /// Whether a run meets a goal.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum GoalState {
     Met,
     /// The goal is not met yet.
@@ -35,13 +41,13 @@ pub enum GoalState {
 }
 
 /// A goal at the end of a run.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct JudgedGoal {
     pub state: GoalState,
     /// Clauses that say why the goal is open or has failed.
     pub reasons: Vec<String>,
     /// When a condition of `keeps` became false.
-    pub broken_at: Option<Time>,
+    pub broken_at_us: Option<u64>,
 }
 
 pub(super) struct GoalProgress<'a> {
@@ -50,6 +56,8 @@ pub(super) struct GoalProgress<'a> {
     unreached: Vec<&'a Condition>,
     /// When a condition of `keeps` became false, and the state at that time.
     broken: Option<(Time, Vec<String>)>,
+    /// When the conditions of `ends_with` were last true while the run settled.
+    ended_well_at: Option<Time>,
 }
 
 /// What the conditions of a goal say at the end of a run, before its failures are known.
@@ -63,11 +71,14 @@ pub(super) struct GoalAtEnd<'a> {
 
 impl<'a> GoalProgress<'a> {
     pub fn new(goal: &'a Goal) -> GoalProgress<'a> {
-        GoalProgress { goal, unreached: goal.reaches.iter().collect(), broken: None }
+        GoalProgress { goal, unreached: goal.reaches.iter().collect(), broken: None, ended_well_at: None }
     }
 
     /// Evaluates the conditions in the current state.
-    pub fn observe(&mut self, watch: &Watch<'_>) {
+    pub fn observe(&mut self, watch: &Watch<'_>, is_settling: bool) {
+        if is_settling && self.goal.ends_with.iter().all(|condition| watch.holds(condition)) {
+            self.ended_well_at = Some(watch.world.now());
+        }
         self.unreached.retain(|condition| !watch.holds(condition));
         if self.broken.is_none() {
             self.broken = instead_of(&self.goal.keeps, watch).map(|state| (watch.world.now(), state));
@@ -75,9 +86,10 @@ impl<'a> GoalProgress<'a> {
     }
 
     pub fn at_end(self, watch: &Watch<'_>) -> GoalAtEnd<'a> {
+        let recurs = self.ended_well_at.is_some_and(|at| watch.world.now() <= at + RECURRENCE);
         GoalAtEnd {
             instead_of_reaching: instead_of(self.unreached.iter().copied(), watch),
-            instead_of_ending: instead_of(&self.goal.ends_with, watch),
+            instead_of_ending: instead_of(&self.goal.ends_with, watch).filter(|_| !recurs),
             progress: self,
         }
     }
@@ -96,7 +108,8 @@ fn instead_of<'a>(
     watch: &Watch<'_>,
 ) -> Option<Vec<String>> {
     let mut state = watch.what_is(conditions.into_iter().find(|condition| !watch.holds(condition))?);
-    state.dedup();
+    // The further lines are details for the author of a scenario.
+    state.truncate(1);
     Some(state)
 }
 
@@ -158,7 +171,7 @@ pub(super) fn judge(goals: Vec<GoalAtEnd<'_>>, result: &RunResult) -> Vec<Judged
     for GoalAtEnd { progress: GoalProgress { goal, broken, .. }, instead_of_reaching, instead_of_ending } in
         goals
     {
-        let broken_at = broken.as_ref().map(|(at, _)| *at);
+        let broken_at_us = broken.as_ref().map(|(at, _)| at.0);
         let failed =
             broken.map(|(_, state)| state).or(goal.avoids.iter().find(has).map(|it| vec![presence(it)]));
         let lacks_cause = !goal.causes.is_empty() && !goal.causes.iter().any(|name| has(&name));
@@ -172,7 +185,7 @@ pub(super) fn judge(goals: Vec<GoalAtEnd<'_>>, result: &RunResult) -> Vec<Judged
             (None, Some(reasons)) => (GoalState::Open, reasons),
             (None, None) => (GoalState::Met, Vec::new()),
         };
-        judged.push(JudgedGoal { state, reasons, broken_at });
+        judged.push(JudgedGoal { state, reasons, broken_at_us });
     }
     judged
 }

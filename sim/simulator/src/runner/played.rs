@@ -71,6 +71,8 @@ pub(super) struct Notes<'a> {
     impossible: BTreeMap<String, String>,
     /// Empty until the steps that prepare the cluster have run.
     goals: Vec<GoalProgress<'a>>,
+    /// Whether the steps have ended, and the run goes on for its goals.
+    is_settling: bool,
 }
 
 /// Runs a scenario in its default release.
@@ -92,9 +94,11 @@ pub fn play<'a>(ready: &'a ValidScenario, seed: u64, observe: Observe<'a>) -> Re
             Stop::Enough => unreachable!("the run has no onlooker"),
         })?;
         if let Some(latest) = observe.settles_by {
+            runner.played.as_mut().expect("the run has notes").is_settling = true;
             runner.settle(latest);
         }
-        let Notes { actions, impossible, goals } = *runner.played.take().expect("the run has kept its notes");
+        let Notes { actions, impossible, goals, .. } =
+            *runner.played.take().expect("the run has kept its notes");
         let goals = Vec::from_iter(goals.into_iter().map(|goal| goal.at_end(&runner.watch())));
         let mut missed_steps = std::mem::take(&mut runner.unmet);
         missed_steps.extend(runner.skipped.iter().flatten().cloned());
@@ -137,7 +141,7 @@ impl<'a> Runner<'a> {
     pub(super) fn watch_goals(&mut self) {
         let Some(mut notes) = self.played.take() else { return };
         let watch = self.watch();
-        notes.goals.iter_mut().for_each(|progress| progress.observe(&watch));
+        notes.goals.iter_mut().for_each(|progress| progress.observe(&watch, notes.is_settling));
         self.played = Some(notes);
     }
 

@@ -96,3 +96,11 @@ fn a_comparison_lasts_until_its_waits_end() {
         assert!(!waits.is_empty() && waits.iter().all(|wait| wait["is_open"] == false), "{waits:?}");
     }
 }
+
+#[test]
+fn a_repair_is_not_charged_with_the_wait_that_it_ends() {
+    let actions = json!({ "steps": steps("2s, pause consumer-1, 40s, resume consumer-1") });
+    let differences =
+        progress_of(&json!({ "do": "needs", "session": session("challenges/12-retention", &actions) }));
+    assert_eq!(differences[0]["needs"], json!([]));
+}

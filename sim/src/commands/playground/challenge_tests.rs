@@ -26,8 +26,8 @@ fn actions(words: &str) -> Value {
 /// For each challenge, mistakes that a learner is likely to make, each with a part of the reason for its refusal.
 const WRONG: [[(&str, &str); 5]; 15] = [
     [
-        ("2s, kill broker-2", "the ISR of orders-0 has broker-0 and broker-1"),
-        ("2s, kill broker-1", "the ISR of orders-0 has broker-0 and broker-2"),
+        ("2s, kill broker-2", "the ISR of orders-0 has only broker-0 and broker-1"),
+        ("2s, kill broker-1", "the ISR of orders-0 has only broker-0 and broker-2"),
         ("2s, kill broker-1, kill broker-2", "goal 2"),
         ("2s, kill broker-1, 1s, kill broker-2, 14s, restart broker-1", "goal 2"),
         ("2s, kill broker-2, 14s, restart broker-2, 5s, kill broker-1", "goal 2"),
@@ -36,23 +36,26 @@ const WRONG: [[(&str, &str); 5]; 15] = [
         ("1s, cut broker-0 broker-1, 20s", "failed goal 2"),
         (
             "2s, cut broker-0 broker-1, 50s, heal broker-0 broker-1",
-            "the ISR of orders-0 has broker-0 and broker-2",
+            "the ISR of orders-0 has only broker-0 and broker-2",
         ),
-        ("2s, cut broker-0 broker-1, 2s, heal broker-0 broker-1", "the longest wait"),
-        ("2s, cut broker-1 broker-2", "the longest wait"),
+        ("2s, cut broker-0 broker-1, 2s, heal broker-0 broker-1", "and none longer"),
+        ("2s, cut broker-1 broker-2", "and none longer"),
         ("2s, cut broker-1 controller-101", "failed goal 2"),
     ],
     [
-        ("2s, kill broker-1", "goal 1: the ISR of orders-0 has broker-0 and broker-2"),
+        ("2s, kill broker-1", "goal 1. In the end, the ISR of orders-0 has only broker-0 and broker-2"),
         ("2s, kill broker-1, 15s, restart broker-1", "goal 1"),
-        ("2s, kill broker-1, 1s, kill broker-2", "goal 2: the ISR of orders-0 has broker-0."),
+        (
+            "2s, kill broker-1, 1s, kill broker-2",
+            "goal 2. In the end, the ISR of orders-0 has only broker-0.",
+        ),
         ("2s, kill broker-1, 1s, kill broker-2, 15s, restart broker-1, restart broker-2", "goal 2"),
         ("2s, pause broker-1, pause broker-2, 3s, resume broker-1, resume broker-2", "goal 1"),
     ],
     [
         ("2s, kill broker-0", "failed goal 5"),
         ("2s, kill broker-2, 1s, restart broker-2", "failed goal 5"),
-        ("2s, shutdown broker-0", "goal 2: broker-1 is up"),
+        ("2s, shutdown broker-0", "goal 2. In the end, broker-1 is up"),
         ("2s, shutdown broker-0, 4s, shutdown broker-1", "failed goal 5"),
         (
             "2s, shutdown broker-0, 4s, restart broker-0, 12s, shutdown broker-1, 4s, restart broker-1",
@@ -119,8 +122,8 @@ const WRONG: [[(&str, &str); 5]; 15] = [
     [
         ("2s, kill broker-0", "failed goal 2"),
         ("2s, pause broker-0", "failed goal 2"),
-        ("2s, kill broker-2", "orders-1: the longest wait"),
-        ("2s, pause broker-1, 4s, resume broker-1", "orders-1: the longest wait"),
+        ("2s, kill broker-2", "a write to orders-1 has waited"),
+        ("2s, pause broker-1, 4s, resume broker-1", "a write to orders-1 has waited"),
         ("2s, kill broker-1, 15s, kill broker-0", "failed goal 2"),
     ],
     [
@@ -163,7 +166,7 @@ const WRONG: [[(&str, &str); 5]; 15] = [
         ),
         ("2s, kill broker-0", "failed goal 5"),
         ("2s, shutdown broker-1, 4s, shutdown broker-2", "failed goal 5"),
-        ("2s, shutdown broker-1, 4s, move broker-1", "goal 1: broker-0 is up"),
+        ("2s, shutdown broker-1, 4s, move broker-1", "goal 1. In the end, broker-0 is up"),
     ],
 ];
 
@@ -176,9 +179,11 @@ fn is_full() -> bool {
 fn each_solution_passes_whenever_it_begins() {
     let mut refused = Vec::new();
     for name in tour::lessons().iter().map(tour::Lesson::challenge_name) {
+        // Which member gets the next job of a share group depends on the moment.
+        let interval = if name.ends_with("share-groups") { 350 } else { 730 };
         for moment in 0..if is_full() { 20 } else { 1 } {
             let mut solution = solution_of(&name);
-            let delay = json!({ "run_for": format!("{}ms", 1 + 350 * moment) });
+            let delay = json!({ "run_for": format!("{}ms", 1 + interval * moment) });
             let own = solution["steps"].as_array().cloned().unwrap_or_default();
             solution["steps"] = [delay].into_iter().chain(own).collect();
             let (verdict, text) = judged(&session(&name, &solution));
@@ -218,6 +223,26 @@ fn a_goal_that_is_going_to_fail_solves_nothing() {
         let words = format!("{begins}, cut broker-0 broker-1, 7s");
         assert_eq!(verdict_after("challenges/02-high-watermark", &words), "endangered", "{begins}");
     }
+}
+
+#[test]
+fn an_ending_must_last_or_keep_coming_back() {
+    let verdict = |ending: Value| {
+        let mut file: Value = text_of("challenges/09-consumer-groups").parse().unwrap();
+        file["cluster"]["consumers"]["auto.commit.interval.ms"] = 500.into();
+        let waits =
+            json!({ "say": "Wait.", "reaches": { "waited": { "of": "orders-0", "at_least": "1s" } } });
+        let goals = json!([waits, { "say": "End well.", "ends_with": ending }]);
+        file["challenge"] = json!({ "goals": goals, "hint": "Cut.", "faults": ["cut"] });
+        let words =
+            "1s, cut broker-0 producer-1, 4s, heal broker-0 producer-1, 5s, cut broker-0 broker-2, 1200ms";
+        judged(&json!({ "subject": { "text": file.to_string() }, "steps": steps(words) })).0
+    };
+    assert_eq!(
+        verdict(json!({ "isr": { "of": "orders-0", "is": ["broker-0", "broker-1", "broker-2"] } })),
+        "endangered"
+    );
+    assert_ne!(verdict(json!({ "caught_up": "billing" })), "refused");
 }
 
 #[test]

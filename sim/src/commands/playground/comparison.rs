@@ -52,7 +52,7 @@ pub(super) fn compare(now: &Session, before: &Subject) -> Result<Value, Problem>
         json!({
             "era": prepared.ready.eras[0].to_string(),
             "switches": switches(prepared),
-            "begins_us": played.step_times.get(prepared.setup).unwrap_or(&played.result.ended).0,
+            "begins_us": prepared.begins(played).0,
             "ends_us": played.result.ended.0,
             "costs": Costs::of(&played.result).json(),
         })

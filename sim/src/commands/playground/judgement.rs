@@ -17,14 +17,16 @@ use simulator::runner::played::{Observe, Played};
 /// The learner's faults can move a failure that no attempt avoids by about this much.
 const MARGIN: Micros = Micros::from_millis(10_000);
 
+/// An outlook over less than this time has been cut short.
+const SHORT_OUTLOOK: Micros = Micros::from_millis(240_000);
+
 /// What becomes of each goal without a further action.
 #[derive(Clone, Serialize, Deserialize, Debug)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Outlook {
-    /// The indexes of the goals that are met in the end, and of those that fail.
-    met: Vec<usize>,
-    failed: Vec<usize>,
-    /// The time until which the run has looked.
+    goals: Vec<JudgedGoal>,
+    /// The time from which the run has looked ahead, and that until which it has.
+    from_us: u64,
     until_us: u64,
 }
 
@@ -37,7 +39,7 @@ enum Verdict {
     Failed(usize),
     /// The goal fails unless the learner acts.
     Endangered(usize),
-    /// All goals are met, but this one only for a moment.
+    /// All goals are met, but this one only for a while.
     Fleeting(usize),
     /// Time alone will meet the goal.
     Waiting(usize),
@@ -53,7 +55,7 @@ pub(super) fn judge(session: &Session, known: Option<Outlook>) -> Result<Value, 
     let has_acted = session.steps.iter().any(|step| !matches!(step, Step::RunFor(_)))
         || !session.subject.set.is_empty()
         || prepared.ready.eras[0].release != prepared.file.eras[0].release;
-    let mut outlook = known.filter(|known| Time(known.until_us) > result.ended);
+    let mut outlook = known.filter(|known| known.goals.len() == goals.len() && known.covers(result.ended));
     let verdict = match first_in(GoalState::Failed, &goals) {
         Some(goal) => Verdict::Failed(goal),
         None if !has_acted => Verdict::Untouched,
@@ -61,18 +63,12 @@ pub(super) fn judge(session: &Session, known: Option<Outlook>) -> Result<Value, 
             if outlook.is_none() {
                 outlook = Some(Outlook::of(session, challenge, result.ended)?);
             }
-            outlook.as_ref().expect("it was just made").verdict(session, &goals)?
+            outlook.as_ref().expect("it was just made").verdict(session, challenge, &goals)?
         }
     };
-    let name = |goal: &JudgedGoal| match goal.state {
-        GoalState::Met => "met",
-        GoalState::Open => "open",
-        GoalState::Failed => "failed",
-    };
-    let (kind, text) = verdict.describe(challenge, &goals);
-    Ok(
-        json!({ "goals": Value::from_iter(goals.iter().map(name)), "verdict": kind, "text": text, "outlook": outlook }),
-    )
+    let (kind, text) = verdict.describe(&goals, outlook.as_ref());
+    let states = Vec::from_iter(goals.iter().map(|goal| goal.state));
+    Ok(json!({ "goals": states, "verdict": kind, "text": text, "outlook": outlook }))
 }
 
 impl Outlook {
@@ -85,75 +81,96 @@ impl Outlook {
             let solution = challenge.solution.as_ref().map(|it| Session::of_solution(&session.subject, it));
             let best = play(&solution.unwrap_or(untouched), Some(latest))?.goals;
             if let Some(goal) = first_in(GoalState::Failed, &best) {
-                let before = best[goal].broken_at.map_or(now, |at| Time(at.0.saturating_sub(MARGIN.0)));
+                let before = best[goal].broken_at_us.map_or(now, |at| Time(at.saturating_sub(MARGIN.0)));
                 played = play(session, Some(before.max(now + AFTERWARDS)))?;
             }
         }
-        let all_in =
-            |state| Vec::from_iter((0..played.goals.len()).filter(|at| played.goals[*at].state == state));
-        Ok(Outlook {
-            met: all_in(GoalState::Met),
-            failed: all_in(GoalState::Failed),
-            until_us: played.result.ended.0,
-        })
+        Ok(Outlook { goals: played.goals, from_us: now.0, until_us: played.result.ended.0 })
+    }
+
+    /// Returns whether at least half of the outlook is still ahead at a time.
+    fn covers(&self, now: Time) -> bool {
+        now.0 < self.from_us.midpoint(self.until_us)
     }
 
     /// Judges an attempt in which no goal has failed so far.
-    fn verdict(&self, session: &Session, goals: &[JudgedGoal]) -> Result<Verdict, Problem> {
-        if let Some(goal) = self.failed.first() {
-            return Ok(Verdict::Endangered(*goal));
+    fn verdict(
+        &self,
+        session: &Session,
+        challenge: &Challenge,
+        goals: &[JudgedGoal],
+    ) -> Result<Verdict, Problem> {
+        let changes = |from, to| {
+            (0..goals.len()).filter(move |at| goals[*at].state == from && self.goals[*at].state == to)
+        };
+        if let Some(goal) = first_in(GoalState::Failed, &self.goals) {
+            return Ok(Verdict::Endangered(goal));
         }
-        if let Some(goal) =
-            self.met.iter().find(|goal| goals.get(**goal).is_some_and(|it| it.state == GoalState::Open))
-        {
-            return Ok(Verdict::Waiting(*goal));
+        if let Some(goal) = changes(GoalState::Open, GoalState::Met).next() {
+            return Ok(Verdict::Waiting(goal));
         }
         if let Some(goal) = first_in(GoalState::Open, goals) {
             return Ok(Verdict::Refused(goal));
         }
+        let has_ending = |goal: &usize| !challenge.goals[*goal].ends_with.is_empty();
+        if let Some(goal) = changes(GoalState::Met, GoalState::Open).find(has_ending) {
+            // A teacher may ask for a state that cannot last, such as a rebalance. Their solution shows that.
+            let solution = challenge.solution.as_ref().map(|it| Session::of_solution(&session.subject, it));
+            let best = solution.map(|it| play(&it, Some(Time(self.until_us)))).transpose()?;
+            if best.is_none_or(|best| best.goals[goal].state == GoalState::Met) {
+                return Ok(Verdict::Fleeting(goal));
+            }
+        }
         let later = goals_after(&session.extended(AFTERWARDS))?;
         Ok(later.iter().position(|it| it.state != GoalState::Met).map_or(Verdict::Solved, Verdict::Fleeting))
+    }
+
+    /// Says that time alone will not meet a goal, and why.
+    fn refusal(&self, index: usize, name: &str) -> String {
+        let reasons = self.goals[index].reasons.join("; ");
+        if self.until_us.saturating_sub(self.from_us) < SHORT_OUTLOOK.0 {
+            format!(
+                "Waiting until {} will not meet {name}. By then, {reasons}.",
+                in_seconds(Time(self.until_us))
+            )
+        } else {
+            format!("Waiting alone will not meet {name}. In the end, {reasons}.")
+        }
     }
 }
 
 impl Verdict {
     /// Returns the verdict's name for the page, and its sentences.
-    fn describe(self, challenge: &Challenge, goals: &[JudgedGoal]) -> (&'static str, String) {
+    fn describe(self, goals: &[JudgedGoal], outlook: Option<&Outlook>) -> (&'static str, String) {
         // The page lists the goals, and numbers them if there are several.
-        let goal = |index: usize| match challenge.goals.len() {
-            1 => "the goal".to_owned(),
-            _ => format!("goal {}", index + 1),
+        let name = |index: usize| {
+            if goals.len() == 1 { "the goal".to_owned() } else { format!("goal {}", index + 1) }
         };
-        let reasons = |index: usize| goals[index].reasons.join("; ");
         match self {
             Verdict::Untouched => ("untouched", String::new()),
             Verdict::Solved => ("solved", String::new()),
             Verdict::Failed(index) => {
-                let when = goals[index]
-                    .broken_at
-                    .map(|at| format!(" at {}", length(at.since(Time::ZERO), AFTERWARDS)));
-                (
-                    "failed",
-                    format!(
-                        "This attempt has failed {}{}: {}.",
-                        goal(index),
-                        when.unwrap_or_default(),
-                        reasons(index)
-                    ),
-                )
+                let JudgedGoal { reasons, broken_at_us, .. } = &goals[index];
+                let when =
+                    broken_at_us.map_or(": ".to_owned(), |at| format!(". At {}, ", in_seconds(Time(at))));
+                ("failed", format!("This attempt has failed {}{when}{}.", name(index), reasons.join("; ")))
             }
             Verdict::Endangered(index) => {
-                ("endangered", format!("If you do nothing more, {} will fail.", goal(index)))
+                ("endangered", format!("If you do nothing more, {} will fail.", name(index)))
             }
             Verdict::Fleeting(index) => {
-                ("endangered", format!("In 30 s, {} will no longer be met.", goal(index)))
+                ("endangered", format!("If you do nothing more, {} will not stay met.", name(index)))
             }
-            Verdict::Waiting(index) => ("waiting", format!("Time alone will meet {}.", goal(index))),
+            Verdict::Waiting(index) => ("waiting", format!("Time alone will meet {}.", name(index))),
             Verdict::Refused(index) => {
-                ("refused", format!("Waiting will not meet {}: {}.", goal(index), reasons(index)))
+                ("refused", outlook.expect("a refusal follows from an outlook").refusal(index, &name(index)))
             }
         }
     }
+}
+
+fn in_seconds(time: Time) -> String {
+    length(time.since(Time::ZERO), AFTERWARDS)
 }
 
 fn play(session: &Session, settles_by: Option<Time>) -> Result<Played, Problem> {

@@ -23,7 +23,7 @@ pub(super) fn needs(session: &Session, report: Tell<'_>) -> Result<Value, Proble
     let played = prepared.record_without(&[])?;
     let costs = Costs::of(&played.result);
     let mut steps = Vec::new();
-    for action in played.actions.iter().rev().filter(|action| action.step >= prepared.setup) {
+    for action in played.actions.iter().rev().filter(|action| action.at >= prepared.begins(&played)) {
         if steps.contains(&action.step) {
             continue;
         }
@@ -31,7 +31,7 @@ pub(super) fn needs(session: &Session, report: Tell<'_>) -> Result<Value, Proble
         let mut data = match prepared.record_without(&[action.step]) {
             Ok(other) => {
                 let align = |time| aligned(time, action.step, &other, &played);
-                difference(&costs, &Costs::of(&other.result), &align)
+                difference(&costs, &Costs::of(&other.result), action.at, &align)
             }
             Err(problem) => json!({ "needs": [], "problem": problem.what }),
         };
@@ -51,13 +51,16 @@ fn aligned(time: Time, lacking: usize, other: &Played, whole: &Played) -> Time {
     whole.step_times[if index < lacking { index } else { index + 1 }] + time.since(other.step_times[index])
 }
 
-/// Compares a run with the `other` one, which lacks a step. `needs` has the costs that need the step, `with` the
-/// failures at the end that do, and `without` one harm that only the other run has.
-fn difference(own: &Costs<'_>, other: &Costs<'_>, align: &dyn Fn(Time) -> Time) -> Value {
+/// Compares a run with the `other` one, which lacks the step that has `acted` at a time. `needs` has the costs that
+/// need the step, `with` the failures at the end that do, and `without` one harm that only the other run has.
+fn difference(own: &Costs<'_>, other: &Costs<'_>, acted: Time, align: &dyn Fn(Time) -> Time) -> Value {
     let (unchanged, nodes) = (|time| time, &other.result.world.nodes);
     let mut needs = Vec::new();
     for wait in &own.waits {
-        let without = longest_like((wait, wait.began), own, other, align);
+        // Both runs have a wait until the step. If its record is then lost or skipped, it is not listed.
+        let common =
+            Some(acted.max(wait.began).since(wait.began).min(wait.lasted)).filter(|it| *it >= NOTABLE);
+        let without = longest_like((wait, wait.began), own, other, align).max(common);
         if is_clearly_longer(wait.lasted, without) {
             let from = wait.began + without.unwrap_or(Micros::ZERO);
             needs.push(

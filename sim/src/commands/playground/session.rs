@@ -134,6 +134,11 @@ impl Prepared {
         play(&self.ready, self.seed, observe)
     }
 
+    /// Returns when the cluster was prepared in a run of the session.
+    pub fn begins(&self, played: &Played) -> Time {
+        played.step_times.get(self.setup).copied().unwrap_or(played.result.ended)
+    }
+
     /// Plays the session without the steps at some indexes, and records what its costs are computed from.
     pub fn record_without(&self, indexes: &[usize]) -> Result<Played, Problem> {
         let mut scenario = self.ready.scenario().clone();

@@ -14,8 +14,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, PartialEq, Debug, Deserialize, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields, remote = "Self")]
 pub struct Challenge {
-    /// The goals. The challenge is solved when all are met, are still met 30 s later, and none fails however long the
-    /// learner then waits.
+    /// The goals. The challenge is solved when all are met, and stay so if the learner does nothing more.
     #[serde(with = "As::<List<Goal>>")]
     pub goals: Vec<Goal>,
     /// A hint, which the learner can open.

@@ -15,7 +15,13 @@ impl Evaluate<WaitIs> for claim::Waited {
     }
 
     fn what_is(is: &WaitIs, watch: &Watch<'_>) -> Vec<String> {
-        vec![watch.longest_wait_in_words(is.of.0)]
+        let (world, partition) = (watch.world, is.of.0);
+        vec![match world.checks.ledger.longest_wait_for(partition, &world.nodes) {
+            Some(longest) => {
+                format!("a write to {partition} has waited {} ms, and none longer", longest.millis())
+            }
+            None => watch.longest_wait_in_words(partition),
+        }]
     }
 }
 

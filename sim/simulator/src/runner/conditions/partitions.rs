@@ -42,7 +42,10 @@ impl Evaluate<LeaderIs> for claim::Leader {
     }
 
     fn what_is(is: &LeaderIs, watch: &Watch<'_>) -> Vec<String> {
-        partition_in_words(is.of.0, watch)
+        let (observed, partition) = (watch.observed(), is.of.0);
+        let leader =
+            observed.leader(partition).map_or("no broker".to_owned(), |leader| observed.name(leader));
+        [vec![format!("{leader} leads {partition}")], partition_in_words(partition, watch)].concat()
     }
 }
 
@@ -59,6 +62,9 @@ impl Evaluate<IsrIs> for claim::Isr {
         let names = Vec::from_iter(state.isr.iter().map(|broker| observed.name(*broker)));
         vec![match &names[..] {
             [] => format!("the ISR of {partition} is empty"),
+            names if names.len() < observed.assigned(partition).len() => {
+                format!("the ISR of {partition} has only {}", enumerated(names))
+            }
             names => format!("the ISR of {partition} has {}", enumerated(names)),
         }]
     }
