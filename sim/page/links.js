@@ -152,12 +152,18 @@ export class Links {
    */
   nearest({ x, y }) {
     const origin = this.lines.getBoundingClientRect();
+    /** @type {import("./routes.js").Point} */
+    const point = [x - origin.x, y - origin.y];
     const all = [...this.drawn].map((key) => {
       const ends = key.split(":").map(Number);
       const route = this.route(ends[0], ends[1]);
-      return { ends, away: route ? distanceFrom(route, [x - origin.x, y - origin.y]) : Infinity };
+      if (!route) return { ends, away: Infinity, rank: Infinity };
+      const away = distanceFrom(route, point);
+      // Where two links cross, the learner has aimed at the one whose middle is nearer.
+      const middle = pointAlong(route, 0.5);
+      return { ends, away, rank: away + Math.min(2, Math.hypot(middle[0] - point[0], middle[1] - point[1]) / 5) };
     });
-    return all.filter(({ away }) => away <= REACH).sort((one, other) => one.away - other.away)[0]?.ends;
+    return all.filter(({ away }) => away <= REACH).sort((one, other) => one.rank - other.rank)[0]?.ends;
   }
 
   /** @param {HTMLElement} diagram */

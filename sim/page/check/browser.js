@@ -37,8 +37,12 @@ export const serve = (...words) => serveAsGiven("--port", "0", ...words);
 /** Does what `serve` does, with only the given arguments. @param {string[]} words */
 export async function serveAsGiven(...words) {
   const server = spawn(command, ["play", "--no-open", ...words], { cwd: root, stdio: ["ignore", "pipe", "inherit"] });
-  const stop = async () => void (server.kill() && (await once(server, "exit")));
-  process.on("exit", () => server.kill());
+  const kill = () => server.kill();
+  process.on("exit", kill);
+  const stop = async () => {
+    process.off("exit", kill);
+    if (kill()) await once(server, "exit");
+  };
   const [output] = await Promise.race([once(server.stdout, "data"), once(server, "exit")]);
   const address = /http:\S+/.exec(String(output))?.[0];
   assert(address, `trial play has printed no address: ${output}`);
@@ -107,7 +111,8 @@ export function linksThroughBoxes(page) {
 /** @param {keyof typeof PROGRAMS} name */
 export function launch(name = "CHROMIUM") {
   const executablePath = findBrowser(name);
-  // This channel drives an unpatched Firefox, through WebDriver BiDi.
+  // This channel drives an unpatched Firefox, through WebDriver BiDi. package.json stays at Playwright 1.64, because
+  // later ones send a command that Debian's Firefox 153 lacks.
   if (name === "FIREFOX") return firefox.launch({ executablePath, channel: "moz-firefox" });
   return chromium.launch({ executablePath, args: QUIET });
 }

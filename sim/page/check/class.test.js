@@ -140,6 +140,7 @@ const TESTS = {
   "progress, bookmarks and the slide survive a reload and a new start": async (open) => {
     const first = await serveAsGiven("tour");
     const page = await open(first.address);
+    await page.getByRole("link", { name: "Start the first lesson" }).waitFor();
     await page.goto(addressOf("challenges/11-keys", [[2, { kill: "broker-1" }]]));
     await seek(page, 18);
     await page.getByText("Solved.", { exact: true }).waitFor();
@@ -224,8 +225,7 @@ const TESTS = {
     }
     await page.getByRole("button", { name: "broker-1", exact: true }).click();
     const { x = 0, y = 0 } = (await page.getByRole("button", { name: "Kill broker-1" }).boundingBox()) ?? {};
-    await page.mouse.click(x + 9, y + 9);
-    await page.mouse.click(x + 9, y + 9, { clickCount: 2, delay: 220 });
+    await page.mouse.dblclick(x + 9, y + 9, { delay: 150 });
     await page.locator(".actions [aria-disabled=false]").first().waitFor();
     assert.equal(await page.locator(".card h3").count(), 1);
   },

@@ -179,8 +179,8 @@ fn is_full() -> bool {
 fn each_solution_passes_whenever_it_begins() {
     let mut refused = Vec::new();
     for name in tour::lessons().iter().map(tour::Lesson::challenge_name) {
-        // Which member gets the next job of a share group depends on the moment.
-        let interval = if name.ends_with("share-groups") { 350 } else { 730 };
+        // Later, a consumer has just committed, and another member of the share group gets the job.
+        let interval = if name.ends_with("-groups") { 350 } else { 730 };
         for moment in 0..if is_full() { 20 } else { 1 } {
             let mut solution = solution_of(&name);
             let delay = json!({ "run_for": format!("{}ms", 1 + interval * moment) });
@@ -282,8 +282,8 @@ fn the_judge_waits_for_the_timeouts_of_a_teachers_file() {
 #[test]
 fn a_failure_that_no_attempt_avoids_does_not_count() {
     let mut file: Value = text_of("challenges/11-keys").parse().unwrap();
-    let late_crash = json!({ "when": { "waited": { "of": "orders-1", "at_least": "100s" }, "do": steps("kill broker-0") } });
-    file["steps"].as_array_mut().unwrap().push(late_crash);
+    let late_crash = json!({ "when": { "waited": { "of": "orders-1", "at_least": "100s" }, "do": steps("kill broker-0") }, "allow_no_effect": true });
+    file["steps"].as_array_mut().unwrap().insert(0, late_crash);
     let verdict = |file: &Value| {
         judged(&json!({ "subject": { "text": file.to_string() }, "steps": steps("2s, pause broker-1, 15s") }))
             .0
