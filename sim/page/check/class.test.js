@@ -262,11 +262,14 @@ for (const name of BROWSERS) {
         test(`${title}, at ${viewport.width} px`, async (context) => {
           const page = await browser.newPage({ viewport });
           context.after(() => page.close());
-          page.on("pageerror", (error) => assert.fail(error));
+          /** @type {Error[]} */
+          const errors = [];
+          page.on("pageerror", (error) => errors.push(error));
           await run(async (address) => {
             await page.goto(address);
             return page;
           });
+          assert.ifError(errors[0]);
         });
       }
     }

@@ -210,6 +210,11 @@ impl Fork {
             && watched(a) == watched(b)
     }
 
+    /// Returns the snapshot for a caller that knows itself how long the current step still waits.
+    pub(super) fn without_its_wait(self) -> Fork {
+        Fork { waits_until: None, ..self }
+    }
+
     /// Returns whether a scenario's `condition` is true of the simulation state saved in this snapshot.
     pub fn meets(&self, era: &Era, condition: &super::Condition) -> bool {
         let Fork { world, sends, quiet_since, .. } = self;
@@ -218,7 +223,7 @@ impl Fork {
 
     /// Creates a `Runner`, which executes scenario steps, from this snapshot of an earlier run. The runner continues
     /// where the snapshot was taken.
-    fn runner<'a>(&self, ready: &'a ValidScenario, era: &'a Era) -> Runner<'a> {
+    pub(super) fn runner<'a>(&self, ready: &'a ValidScenario, era: &'a Era) -> Runner<'a> {
         let operator = self.world.nodes.find("operator").expect("every world has an operator");
         let fork = self.clone();
         Runner {
@@ -308,7 +313,7 @@ impl<'a> Runner<'a> {
         self.fork().runner(self.ready, self.era)
     }
 
-    fn fork(&self) -> Fork {
+    pub(super) fn fork(&self) -> Fork {
         Fork {
             step: self.at_step,
             world: self.world.clone(),

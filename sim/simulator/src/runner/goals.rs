@@ -1,7 +1,7 @@
 //! Judges the goals of a challenge during a run, and says from that run why a goal is not met.
 
 use super::watch::{Watch, asks_for_metrics, asks_for_quiet, asks_for_reads};
-use super::{RunResult, Runner, quiet::Fingerprint};
+use super::{RunResult, Runner};
 use crate::base::damage::Damage;
 use crate::base::layout::{counted, enumerated, few};
 use crate::checkers::PROPERTIES;
@@ -50,10 +50,11 @@ pub struct JudgedGoal {
     pub broken_at_us: Option<u64>,
 }
 
-pub(super) struct GoalProgress<'a> {
-    goal: &'a Goal,
+#[derive(Clone)]
+pub(super) struct GoalProgress {
+    goal: Goal,
     /// The conditions of `reaches` that have not been true yet.
-    unreached: Vec<&'a Condition>,
+    unreached: Vec<Condition>,
     /// When a condition of `keeps` became false, and the state at that time.
     broken: Option<(Time, Vec<String>)>,
     /// When the conditions of `ends_with` were last true while the run settled.
@@ -61,17 +62,22 @@ pub(super) struct GoalProgress<'a> {
 }
 
 /// What the conditions of a goal say at the end of a run, before its failures are known.
-pub(super) struct GoalAtEnd<'a> {
-    progress: GoalProgress<'a>,
+pub(super) struct GoalAtEnd {
+    progress: GoalProgress,
     /// The state that the conditions of `reaches` are about, if one has not been true.
     instead_of_reaching: Option<Vec<String>>,
     /// The state that the conditions of `ends_with` are about, if one is false.
     instead_of_ending: Option<Vec<String>>,
 }
 
-impl<'a> GoalProgress<'a> {
-    pub fn new(goal: &'a Goal) -> GoalProgress<'a> {
-        GoalProgress { goal, unreached: goal.reaches.iter().collect(), broken: None, ended_well_at: None }
+impl GoalProgress {
+    pub fn new(goal: &Goal) -> GoalProgress {
+        GoalProgress {
+            goal: goal.clone(),
+            unreached: goal.reaches.clone(),
+            broken: None,
+            ended_well_at: None,
+        }
     }
 
     /// Evaluates the conditions in the current state.
@@ -85,10 +91,10 @@ impl<'a> GoalProgress<'a> {
         }
     }
 
-    pub fn at_end(self, watch: &Watch<'_>) -> GoalAtEnd<'a> {
+    pub fn at_end(self, watch: &Watch<'_>) -> GoalAtEnd {
         let recurs = self.ended_well_at.is_some_and(|at| watch.world.now() <= at + RECURRENCE);
         GoalAtEnd {
-            instead_of_reaching: instead_of(self.unreached.iter().copied(), watch),
+            instead_of_reaching: instead_of(&self.unreached, watch),
             instead_of_ending: instead_of(&self.goal.ends_with, watch).filter(|_| !recurs),
             progress: self,
         }
@@ -96,7 +102,7 @@ impl<'a> GoalProgress<'a> {
 
     /// Returns whether the goal is met for good.
     fn is_final(&self) -> bool {
-        let Goal { keeps, ends_with, causes, avoids, .. } = self.goal;
+        let Goal { keeps, ends_with, causes, avoids, .. } = &self.goal;
         let only_reaches = keeps.is_empty() && ends_with.is_empty() && causes.is_empty() && avoids.is_empty();
         only_reaches && self.unreached.is_empty()
     }
@@ -115,14 +121,15 @@ fn instead_of<'a>(
 
 impl Runner<'_> {
     /// Makes the run keep the state that the conditions of the goals read.
-    pub(super) fn prepare_for(&mut self, goals: &[Goal]) {
+    pub(super) fn prepare_for(&mut self, goals: &[Goal], is_copy: bool) {
         let lists = goals.iter().flat_map(Goal::conditions);
         for condition in lists.flat_map(|(_, conditions)| conditions) {
             self.reads_wanted |= asks_for_reads(condition);
             if asks_for_quiet(condition) {
-                self.quiet = Some(Fingerprint::default());
+                self.quiet.get_or_insert_default();
             }
-            if asks_for_metrics(condition) {
+            // A copy of a run has its metrics already.
+            if asks_for_metrics(condition) && !is_copy {
                 self.world.measure();
             }
         }
@@ -156,7 +163,7 @@ impl Runner<'_> {
 }
 
 /// Returns the state of each goal in a finished run.
-pub(super) fn judge(goals: Vec<GoalAtEnd<'_>>, result: &RunResult) -> Vec<JudgedGoal> {
+pub(super) fn judge(goals: Vec<GoalAtEnd>, result: &RunResult) -> Vec<JudgedGoal> {
     if goals.is_empty() {
         return Vec::new();
     }

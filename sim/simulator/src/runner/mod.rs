@@ -26,6 +26,7 @@ pub mod calls;
 pub(crate) mod client_outcome;
 pub mod compare;
 pub mod conditions;
+pub mod copies;
 pub mod driven;
 mod elsewhere;
 mod entry;
@@ -198,7 +199,7 @@ pub struct Runner<'a> {
     /// In the run of a Rust test, the test's own code that calls clients.
     callers: Option<driven::callers::Calling>,
     /// In a run of `trial play`, what is noted for the learner.
-    played: Option<Box<played::Notes<'a>>>,
+    played: Option<Box<played::Playing>>,
 }
 
 impl<'a> Runner<'a> {

@@ -3,6 +3,7 @@
 //! Such a run ends only with its steps, or at a limit. A change can make a step impossible, or keep its condition
 //! false. The run then continues, and lists the step.
 
+use super::copies::{self, Copies, Origin, RunCopy};
 use super::goals::{self, GoalProgress, JudgedGoal};
 use super::unmet_steps::indexes;
 use super::{RunResult, Runner, Stop};
@@ -13,9 +14,8 @@ use crate::language::grammar::step::{Kind, Step};
 use crate::language::syntax::problem::Problem;
 use crate::language::syntax::source::Path;
 use crate::story::entry::Entry;
-use crate::story::timeline::Timeline;
 use kafka::ids::NodeId;
-use kafka::time::Time;
+use kafka::time::{Micros, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -29,6 +29,10 @@ pub struct Observe<'a> {
     pub first_judged_step: usize,
     /// If set, the run goes on after its steps until its goals are settled, but not beyond this time.
     pub settles_by: Option<Time>,
+    /// The store with the copies of earlier runs, from one of which this run may continue.
+    pub copies: Option<&'a Copies>,
+    /// Whether the run adds its own copies to that store.
+    pub adds_copies: bool,
 }
 
 /// A finished run.
@@ -46,6 +50,7 @@ pub struct Played {
 }
 
 /// A step that has injected or ended a fault, or has operated the cluster.
+#[derive(Clone)]
 pub struct Action {
     /// The index of the step, or of the `when` step that contains it.
     pub step: usize,
@@ -65,14 +70,24 @@ pub(super) struct Before {
 }
 
 /// What a run has noted so far.
-#[derive(Default)]
-pub(super) struct Notes<'a> {
+#[derive(Clone, Default)]
+pub(super) struct Notes {
+    pub step_times: Vec<Time>,
     actions: Vec<Action>,
     impossible: BTreeMap<String, String>,
     /// Empty until the steps that prepare the cluster have run.
-    goals: Vec<GoalProgress<'a>>,
+    goals: Vec<GoalProgress>,
+}
+
+/// The state that only a played run has.
+#[derive(Default)]
+pub(super) struct Playing {
+    notes: Notes,
     /// Whether the steps have ended, and the run goes on for its goals.
     is_settling: bool,
+    /// If the run makes copies, the times at which the store has one already.
+    copied: Option<Vec<Time>>,
+    copies: Vec<RunCopy>,
 }
 
 /// Runs a scenario in its default release.
@@ -80,25 +95,29 @@ pub(super) struct Notes<'a> {
 /// # Errors
 /// If the cluster does not start, or the run reaches a limit.
 pub fn play<'a>(ready: &'a ValidScenario, seed: u64, observe: Observe<'a>) -> Result<Played, Problem> {
+    let origin = Origin::of(ready, seed, &observe);
+    let known = observe.copies.map(|copies| copies.on_the_way(&origin)).unwrap_or_default();
+    // A copy lacks the messages of the window.
+    let is_early =
+        |copy: &RunCopy| observe.window.as_ref().is_none_or(|it| it.is_empty() || copy.at() < it.start);
+    let start = known.iter().rfind(|copy| is_early(copy));
     host(seed, || {
-        let mut runner = Runner::new(ready, &ready.eras[0], seed, observe.window.is_some());
-        runner.tracker = None;
-        runner.forgiving = true;
-        runner.skipped = Some(BTreeSet::new());
-        runner.played = Some(Box::default());
-        runner.world.moments = observe.window.clone().map(|window| Box::new(Timeline::with_window(window)));
-        runner.prepare_for(observe.goals);
-        let step_times = runner.play_steps(&observe).map_err(|stop| match stop {
+        let mut runner = Runner::for_playing(ready, seed, &observe, start.map(|copy| &**copy));
+        runner.playing().copied = observe.adds_copies.then(|| known.iter().map(|copy| copy.at()).collect());
+        runner.play_steps(&observe).map_err(|stop| match stop {
             Stop::Bad((_, problem)) => problem,
             Stop::Unmet(unmet) => unmet.instead.into_iter().fold(Problem::new(unmet.what), Problem::help),
             Stop::Enough => unreachable!("the run has no onlooker"),
         })?;
         if let Some(latest) = observe.settles_by {
-            runner.played.as_mut().expect("the run has notes").is_settling = true;
+            runner.playing().is_settling = true;
             runner.settle(latest);
         }
-        let Notes { actions, impossible, goals, .. } =
-            *runner.played.take().expect("the run has kept its notes");
+        let Playing { notes, copies, .. } = *runner.played.take().expect("the run is played");
+        if let Some(store) = observe.copies {
+            store.add(origin, copies);
+        }
+        let Notes { step_times, actions, impossible, goals } = notes;
         let goals = Vec::from_iter(goals.into_iter().map(|goal| goal.at_end(&runner.watch())));
         let mut missed_steps = std::mem::take(&mut runner.unmet);
         missed_steps.extend(runner.skipped.iter().flatten().cloned());
@@ -109,40 +128,93 @@ pub fn play<'a>(ready: &'a ValidScenario, seed: u64, observe: Observe<'a>) -> Re
 }
 
 impl<'a> Runner<'a> {
-    pub(super) fn goals(&self) -> &[GoalProgress<'a>] {
-        &self.played.as_ref().expect("the run has notes").goals
+    fn for_playing(
+        ready: &'a ValidScenario,
+        seed: u64,
+        observe: &Observe<'_>,
+        start: Option<&RunCopy>,
+    ) -> Runner<'a> {
+        let era = &ready.eras[0];
+        let mut runner = match start {
+            Some(copy) => copy.fork.runner(ready, era),
+            None => Runner::new(ready, era, seed, observe.window.is_some()),
+        };
+        runner.tracker = None;
+        runner.forgiving = true;
+        runner.skipped.get_or_insert_default();
+        let notes = start.map(|copy| copy.notes.clone()).unwrap_or_default();
+        runner.played = Some(Box::new(Playing { notes, ..Playing::default() }));
+        if let Some(window) = observe.window.clone() {
+            runner.world.moments.get_or_insert_default().set_window(window);
+        }
+        runner.prepare_for(observe.goals, start.is_some());
+        runner
     }
 
-    /// Starts the cluster and executes all steps. Returns the time at which each step began.
-    fn play_steps(&mut self, observe: &Observe<'a>) -> Result<Vec<Time>, Stop> {
-        self.boot()?;
-        let mut times = Vec::new();
-        let (setup, judged) = self.ready.scenario().steps.split_at(observe.first_judged_step);
-        self.play_each(setup, &mut times)?;
-        self.played.as_mut().expect("the run has notes").goals =
-            observe.goals.iter().map(GoalProgress::new).collect();
-        self.watch_goals();
-        self.play_each(judged, &mut times)?;
-        Ok(times)
+    fn playing(&mut self) -> &mut Playing {
+        self.played.as_mut().expect("the run is played")
     }
 
-    /// Executes the next steps. `times` has the start of each earlier step, and gets theirs.
-    fn play_each(&mut self, steps: &[Step], times: &mut Vec<Time>) -> Result<(), Stop> {
-        for step in steps {
-            self.at_step = times.len();
-            times.push(self.world.now());
-            self.attempt(step, Path::default().key("steps").index(self.at_step), false)?;
+    pub(super) fn goals(&self) -> &[GoalProgress] {
+        &self.played.as_ref().expect("the run is played").notes.goals
+    }
+
+    /// Starts the cluster, or else ends the wait during which the run was copied. Then executes the remaining steps.
+    fn play_steps(&mut self, observe: &Observe<'_>) -> Result<(), Stop> {
+        let steps = &self.ready.scenario().steps;
+        let path = |index: usize| Path::default().key("steps").index(index);
+        let first = self.playing().notes.step_times.len();
+        match self.playing().notes.step_times.last().copied() {
+            Some(began) => {
+                let Step::RunFor(wait) = &steps[first - 1] else {
+                    unreachable!("a run is copied while it waits")
+                };
+                self.wait_until(began + wait.0, &path(first - 1))?;
+                self.watch_goals();
+            }
+            None => self.boot()?,
+        }
+        for index in first..=steps.len() {
+            if index == observe.first_judged_step {
+                self.playing().notes.goals = observe.goals.iter().map(GoalProgress::new).collect();
+                self.watch_goals();
+            }
+            let Some(step) = steps.get(index) else { break };
+            let now = self.world.now();
+            self.at_step = index;
+            self.playing().notes.step_times.push(now);
+            self.attempt(step, path(index), false)?;
             self.watch_goals();
+        }
+        Ok(())
+    }
+
+    /// Advances through a wait that ends at `end`, as far as the last time at which the run is to be copied.
+    pub(super) fn copy_during_wait(&mut self, end: Time, path: &Path) -> Result<(), Stop> {
+        let Some(copied) = self.playing().copied.clone() else { return Ok(()) };
+        let [Step::RunFor(_), later @ ..] = &self.ready.scenario().steps[self.at_step..] else {
+            return Ok(());
+        };
+        let waits =
+            later.iter().map(|step| if let Step::RunFor(wait) = step { wait.0 } else { Micros::ZERO });
+        let end_of_run = waits.fold(end, |time, wait| time + wait);
+        let from = self.world.now().max(Time(end_of_run.0.saturating_sub(copies::COPIED_END.0)));
+        let times = (from.0 / copies::INTERVAL.0 + 1..).map(|count| Time(count * copies::INTERVAL.0));
+        for at in times.take_while(|at| *at < end).filter(|at| !copied.contains(at)) {
+            self.advance(at, path, &|_| false)?;
+            let fork = self.fork().without_its_wait();
+            let playing = self.playing();
+            playing.copies.push(RunCopy { fork, notes: playing.notes.clone() });
         }
         Ok(())
     }
 
     /// Evaluates the conditions of the goals in the current state.
     pub(super) fn watch_goals(&mut self) {
-        let Some(mut notes) = self.played.take() else { return };
+        let Some(mut playing) = self.played.take() else { return };
         let watch = self.watch();
-        notes.goals.iter_mut().for_each(|progress| progress.observe(&watch, notes.is_settling));
-        self.played = Some(notes);
+        playing.notes.goals.iter_mut().for_each(|progress| progress.observe(&watch, playing.is_settling));
+        self.played = Some(playing);
     }
 
     pub(super) fn before_step(&self) -> Before {
@@ -151,14 +223,14 @@ impl<'a> Runner<'a> {
     }
 
     pub(super) fn note_impossible(&mut self, path: &Path, problem: &Problem) {
-        if let Some(notes) = &mut self.played {
-            notes.impossible.insert(path.to_string(), problem.what.clone());
+        if let Some(playing) = &mut self.played {
+            playing.notes.impossible.insert(path.to_string(), problem.what.clone());
         }
     }
 
     /// Notes a step that has been executed, if it is a fault or an admin command.
     pub(super) fn note_action(&mut self, step: &Step, path: &Path, before: Before) {
-        let Some((notes, timeline)) = self.played.as_mut().zip(self.world.moments.as_ref()) else { return };
+        let Some((playing, timeline)) = self.played.as_mut().zip(self.world.moments.as_ref()) else { return };
         if !matches!(step.kind(), Kind::Fault | Kind::Operator) {
             return;
         }
@@ -168,7 +240,7 @@ impl<'a> Runner<'a> {
                 _ => None,
             });
         let faults = &timeline.done[before.faults..];
-        notes.actions.extend(heading.map(|heading| Action {
+        playing.notes.actions.extend(heading.map(|heading| Action {
             step: indexes(path)[0],
             at: before.at,
             heading,

@@ -25,6 +25,9 @@ pub(super) struct EarlyEnd<'a> {
 impl Runner<'_> {
     /// Executes the wait of a `run_for` step. In a run that may end early, the last step waits only for recovery.
     pub(crate) fn wait_until(&mut self, end: Time, path: &Path) -> Result<(), Stop> {
+        if self.played.is_some() {
+            self.copy_during_wait(end, path)?;
+        }
         let is_last = self.at_step + 1 == self.ready.scenario().steps.len();
         let Some(EarlyEnd { seed, passes }) = self.early_end.filter(|_| is_last) else {
             return self.advance(end, path, &|_| false).map(drop);

@@ -3,7 +3,7 @@
 //! The goals are those of the run that ends at that moment. The verdict also needs the [`Outlook`]: how they end if the
 //! learner does nothing more. That takes a long run, so the page sends it back while the attempt is the same.
 
-use super::session::{AFTERWARDS, LONGEST, Session};
+use super::session::{AFTERWARDS, COPIES, LONGEST, Session};
 use crate::output::waits::length;
 use kafka::time::{Micros, Time};
 use serde::{Deserialize, Serialize};
@@ -176,7 +176,15 @@ fn in_seconds(time: Time) -> String {
 fn play(session: &Session, settles_by: Option<Time>) -> Result<Played, Problem> {
     let prepared = session.prepare()?;
     let goals = prepared.challenge().map_or(&[][..], |challenge| &challenge.goals);
-    prepared.play(Observe { goals, first_judged_step: prepared.setup, settles_by, window: None })
+    let (copies, adds_copies) = (Some(&COPIES), settles_by.is_none());
+    prepared.play(Observe {
+        goals,
+        first_judged_step: prepared.setup,
+        settles_by,
+        copies,
+        adds_copies,
+        window: None,
+    })
 }
 
 fn first_in(state: GoalState, goals: &[JudgedGoal]) -> Option<usize> {

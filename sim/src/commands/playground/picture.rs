@@ -2,7 +2,7 @@
 
 use super::costs::Costs;
 use super::search::Tell;
-use super::session::{Prepared, Session, for_each_missed};
+use super::session::{COPIES, Prepared, Session, for_each_missed};
 use super::switches::switches;
 use crate::commands::view::model::ViewModel;
 use crate::commands::view::trace::trace;
@@ -22,22 +22,27 @@ const WINDOW: Micros = Micros(24_000_000);
 pub(super) fn play(session: &Session, from: Time, report: Tell<'_>) -> Result<Value, Problem> {
     let prepared = session.prepare()?;
     let window = from..Time(from.0.saturating_add(WINDOW.0));
-    let played = prepared.play(Observe { window: Some(window.clone()), ..Observe::default() })?;
+    let played = prepared.play(Observe {
+        window: Some(window.clone()),
+        copies: Some(&COPIES),
+        adds_copies: true,
+        ..Observe::default()
+    })?;
     let actions = played.actions.iter().map(|action| {
         let nodes = Vec::from_iter(action.nodes.iter().map(|node| node.0));
         let Action { step, at, heading, verb, .. } = action;
         json!({ "step": step, "at_us": at.0, "text": heading, "verb": verb, "nodes": nodes })
     });
     let missed = missed_in_words(&prepared, &played, "this run").into_iter().map(|(_, sentence)| sentence);
-    let picture = json!({
+    let mut picture = json!({
         "era": prepared.ready.eras[0].to_string(),
         "switches": switches(&prepared),
         "actions": Value::from_iter(actions),
         "breaks": breaks(&prepared, &played),
         "window_us": [window.start.0, window.end.0],
         "missed": Value::from_iter(missed),
-        "trace": trace(&ViewModel::of_state(&played.result)),
     });
+    picture["trace"] = trace(&ViewModel::of_state(&played.result));
     // The callback ends searches that take too long. The costs are no search, so its result does not apply.
     report(&picture);
     Ok(Costs::of(&played.result).json())

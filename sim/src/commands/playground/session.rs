@@ -1,7 +1,7 @@
 //! A learner's session: a scenario file, the switches that they have changed, and the faults that they have injected.
 //!
 //! The page keeps the session, and sends it with every request. Each request makes an ordinary scenario of it and runs
-//! that from the start, so the server keeps no state, and a saved file repeats the run that the learner saw.
+//! that, so no answer depends on an earlier request, and a saved file repeats the run that the learner saw.
 
 use super::subject::Subject;
 use crate::input::parse::read_text;
@@ -20,8 +20,12 @@ use simulator::language::grammar::step::{Kind, Step};
 use simulator::language::grammar::words::{Setting, Span, Table};
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Path;
+use simulator::runner::copies::Copies;
 use simulator::runner::played::{Observe, Played, play};
 use simulator::runner::{first_era, seed_of};
+
+/// The copies of the latest runs. They save time, and change no answer.
+pub(super) static COPIES: Copies = Copies::new();
 
 /// How long a scenario runs after its last fault, unless the learner watches for longer.
 pub(super) const AFTERWARDS: Micros = Micros(30_000_000);
@@ -145,7 +149,11 @@ impl Prepared {
         let steps = scenario.steps.into_iter().enumerate();
         scenario.steps = steps.filter(|(index, _)| !indexes.contains(index)).map(|(_, step)| step).collect();
         let ready = ValidScenario::of(scenario, &self.ready.parsed.source.name).map_err(without_place)?;
-        play(&ready, self.seed, Observe { window: Some(Time::ZERO..Time::ZERO), ..Observe::default() })
+        play(
+            &ready,
+            self.seed,
+            Observe { window: Some(Time::ZERO..Time::ZERO), copies: Some(&COPIES), ..Observe::default() },
+        )
     }
 }
 

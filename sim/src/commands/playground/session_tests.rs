@@ -1,8 +1,14 @@
 //! Tests the sessions of learners: what they may do, their costs, and the files in which they are saved.
 
 use super::answer;
+use super::costs::Costs;
+use crate::commands::view::model::ViewModel;
+use crate::commands::view::trace::trace;
+use kafka::time::Time;
 use serde_json::{Value, json};
 use simulator::language::builtin;
+use simulator::runner::copies::Copies;
+use simulator::runner::played::Observe;
 
 fn ask(question: &Value) -> Value {
     answer(&question.to_string(), &mut |_| true)
@@ -224,5 +230,40 @@ fn the_costs_of_a_session_are_those_that_trial_run_finds_in_its_file() {
     }
     for kind in ["lost", "failed", "skipped", "repeated"] {
         assert!(kinds.contains(&json!(kind)), "no session has {kind} records");
+    }
+}
+
+#[test]
+fn a_run_that_continues_from_a_copy_equals_one_from_the_start() {
+    let copies = Copies::new();
+    let recorded = |words: &str, from_seconds: u64, copies| {
+        let mut session = session("tour/hands-on", &json!({ "set": { "acks": 1 } }));
+        session["steps"] = steps(words);
+        let prepared = serde_json::from_value::<super::Session>(session).unwrap().prepare().unwrap();
+        let window = Some(Time(from_seconds * 1_000_000)..Time((from_seconds + 24) * 1_000_000));
+        let played =
+            prepared.play(Observe { window, copies, adds_copies: true, ..Observe::default() }).unwrap();
+        let mut trace = trace(&ViewModel::of_state(&played.result));
+        // These are read only within a window, so a copy also has the readings of earlier ones.
+        let first_sample = trace["samples"][0].as_u64();
+        for key in ["hosts", "timers", "load"] {
+            trace[key].as_array_mut().unwrap().retain(|change| change[0].as_u64() > first_sample);
+        }
+        trace["costs"] = Costs::of(&played.result).json();
+        trace["steps"] = json!([played.actions.len(), played.missed_steps]);
+        trace
+    };
+    // The learner watches, acts, goes back to act differently, and acts at the very time of a copy.
+    for (words, from_seconds) in [
+        ("3s, cut broker-0 broker-1, resume broker-2, 30s", 8),
+        ("3s, cut broker-0 broker-1, resume broker-2, 24s, kill broker-0, 30s", 32),
+        ("3s, cut broker-0 broker-1, resume broker-2, 17s, kill consumer-1, 30s", 25),
+        ("3s, cut broker-0 broker-1, resume broker-2, 15987ms, kill broker-1, 30s", 31),
+    ] {
+        let (continued, whole) =
+            (recorded(words, from_seconds, Some(&copies)), recorded(words, from_seconds, None));
+        let keys = whole.as_object().unwrap().keys();
+        let different = Vec::from_iter(keys.filter(|key| continued[key] != whole[key]));
+        assert!(different.is_empty(), "{different:?} after {words}");
     }
 }

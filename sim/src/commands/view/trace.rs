@@ -73,28 +73,29 @@ pub fn trace(model: &ViewModel<'_>) -> Value {
         json!({ "node": node.0, "owns": owns })
     });
     let nodes = world.nodes.slots.iter().zip(&moments.lives).map(|(slot, life)| node(model, slot, life));
-    let trace = json!({
+    let mut trace = json!({
         "format": "trial-trace",
         "version": VERSION,
         "head": self::head(head, model),
         "first_event": first,
         "begins_us": moments.events[0].0.0,
-        "times": times,
-        "causes": back,
         "nodes": nodes.collect::<Vec<_>>(),
         "controller": model.optional(&moments.controller, |(node, epoch)| json!([node.0, epoch.0])),
-        "partitions": partitions(model),
         "owners": owners.collect::<Vec<_>>(),
-        "metrics": metrics,
         "charts": simulator::simulation::metrics_report::charts_json(world),
         "faults": faults(model),
         "words": moments.messages.words,
-        "messages": moments.messages.all.iter().map(message).collect::<Vec<_>>(),
-        "story": story.iter().map(|story_line| line(model, story_line)).collect::<Vec<_>>(),
         "why": causes.iter().map(|Causes { of, places }| json!({ "of": of, "story": places })).collect::<Vec<_>>(),
         "wait": wait.as_ref().map(|it| wait_json(it, &waits::in_words(&it.wait, &world.nodes))),
         "end": end,
     });
+    // `json!` would copy these, and they are most of a trace.
+    trace["times"] = times.into();
+    trace["causes"] = back.into();
+    trace["partitions"] = partitions(model).into();
+    trace["metrics"] = metrics.into();
+    trace["messages"] = moments.messages.all.iter().map(message).collect();
+    trace["story"] = story.iter().map(|story_line| line(model, story_line)).collect();
     merged(trace, model.details())
 }
 
@@ -183,12 +184,12 @@ fn partitions(model: &ViewModel<'_>) -> Vec<Value> {
         let replicas = model.moments.replicas.range((*of, NodeId(0))..=(*of, NodeId(u16::MAX)));
         let replicas = replicas
             .map(|((_, node), own)| merged(replica(model, *node, own), model.storage(*of, *node, &own.log)));
-        json!({
-            "name": of.to_string(),
-            "agreed": model.optional(series, agreed),
-            "replicas": replicas.collect::<Vec<_>>(),
-            "batches": model.batches(*of),
-        })
+        Value::from_iter([
+            ("name", of.to_string().into()),
+            ("agreed", model.optional(series, agreed)),
+            ("replicas", replicas.collect()),
+            ("batches", model.batches(*of)),
+        ])
     });
     one.collect()
 }

@@ -191,12 +191,14 @@ pub struct TimelineContext<'a> {
 }
 
 impl Timeline {
-    /// Returns a timeline that has the logs, roles and groups of a whole run, but its messages and timers only during
-    /// `window`. They cost most of the time of recording.
-    pub(crate) fn with_window(window: Range<Time>) -> Timeline {
-        let mut timeline = Timeline { window: Some(window), ..Timeline::default() };
-        timeline.messages.has_pings = true;
-        timeline
+    /// Records the messages and the metrics only during `window`, because they cost most of the time of recording.
+    /// Drops those of an earlier window.
+    pub(crate) fn set_window(&mut self, window: Range<Time>) {
+        self.window = Some(window);
+        self.messages = Messages::default();
+        (self.messages.first, self.messages.has_pings) = (self.first, true);
+        self.samples.clear();
+        self.metrics.clear();
     }
 
     fn is_in_window(&self, now: Time) -> bool {
