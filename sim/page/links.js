@@ -134,7 +134,8 @@ export class Links {
   route(from, to) {
     const first = this.boxes.get(Math.min(from, to));
     const second = this.boxes.get(Math.max(from, to));
-    if (!first || !second || from === to) return null;
+    // A page in a hidden frame has boxes without a size.
+    if (!first?.width || !second?.width || from === to) return null;
     const key = linkKey(from, to);
     const route = this.routes.get(key) ?? routeBetween(first, second, [...this.boxes.values()], this.width);
     this.routes.set(key, route);
