@@ -36,7 +36,7 @@ fn questions_in_plain_words_find_their_story() {
         ("where do I start", "tour/01-replicas"),
         ("my records disappeared", "log/records-stamped-yesterday"),
         ("compaction", "log/compaction"),
-        ("kubernetes", "network/pods-with-new-addresses"),
+        ("kubernetes", "tour/15-kubernetes-roll"),
         ("too many open files", "log/segment-for-each-append"),
     ] {
         let found: Vec<&str> = find(&STORIES, question).iter().map(|story| story.name).collect();
