@@ -26,7 +26,6 @@ pub mod calls;
 pub(crate) mod client_outcome;
 pub mod compare;
 pub mod conditions;
-pub mod copies;
 pub mod driven;
 mod elsewhere;
 mod entry;

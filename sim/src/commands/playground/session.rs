@@ -20,7 +20,7 @@ use simulator::language::grammar::step::{Kind, Step};
 use simulator::language::grammar::words::{Setting, Span, Table};
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Path;
-use simulator::runner::copies::Copies;
+use simulator::runner::played::copies::Copies;
 use simulator::runner::played::{Observe, Played, play};
 use simulator::runner::{first_era, seed_of};
 

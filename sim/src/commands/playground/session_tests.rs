@@ -7,8 +7,8 @@ use crate::commands::view::trace::trace;
 use kafka::time::Time;
 use serde_json::{Value, json};
 use simulator::language::builtin;
-use simulator::runner::copies::Copies;
 use simulator::runner::played::Observe;
+use simulator::runner::played::copies::Copies;
 
 fn ask(question: &Value) -> Value {
     answer(&question.to_string(), &mut |_| true)

@@ -3,11 +3,11 @@
 //! A learner's next request has the steps of the previous one, up to a moment near its end. So a run leaves copies
 //! during its last waits. A run that continues from one has the same events and the same result as one from the start.
 
-use super::fork::Fork;
-use super::played::{Notes, Observe};
+use super::{Notes, Observe};
 use crate::language::check::validate::ValidScenario;
 use crate::language::grammar::challenge::Goal;
 use crate::language::grammar::step::Step;
+use crate::runner::fork::Fork;
 use kafka::time::{Micros, Time};
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};

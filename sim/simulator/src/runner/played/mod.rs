@@ -3,7 +3,8 @@
 //! Such a run ends only with its steps, or at a limit. A change can make a step impossible, or keep its condition
 //! false. The run then continues, and lists the step.
 
-use super::copies::{self, Copies, Origin, RunCopy};
+pub mod copies;
+
 use super::goals::{self, GoalProgress, JudgedGoal};
 use super::unmet_steps::indexes;
 use super::{RunResult, Runner, Stop};
@@ -14,6 +15,7 @@ use crate::language::grammar::step::{Kind, Step};
 use crate::language::syntax::problem::Problem;
 use crate::language::syntax::source::Path;
 use crate::story::entry::Entry;
+use copies::{Copies, Origin, RunCopy};
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 use std::collections::{BTreeMap, BTreeSet};
