@@ -15,10 +15,11 @@ use kafka::time::Time;
 use simulator::base::tracing_log;
 use std::fmt;
 use tracing::Subscriber;
-use tracing_subscriber::EnvFilter;
+use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::FormatTime;
+use tracing_subscriber::layer::SubscriberExt;
 
 /// Prints virtual time, in milliseconds with three decimals.
 #[derive(Copy, Clone, Debug, Default)]
@@ -43,16 +44,17 @@ pub fn subscriber<W>(filter: &str, writer: W) -> Result<impl Subscriber + Send +
 where
     W: for<'writer> MakeWriter<'writer> + Send + Sync + 'static,
 {
-    let filter = EnvFilter::try_new(with_default(filter)).map_err(|error| error.to_string())?;
+    let filter = with_default(filter).parse::<Targets>().map_err(|error| error.to_string())?;
     Ok(tracing_subscriber::fmt()
-        .with_env_filter(filter)
+        .with_max_level(LevelFilter::TRACE)
         .with_timer(VirtualTime)
         .with_ansi(false)
         // Ignore errors in writing the debug log: the simulation must continue if the log's pipe is closed or its
         // disk is full. Reporting such an error to the same broken stream would end the run.
         .log_internal_errors(false)
         .with_writer(writer)
-        .finish())
+        .finish()
+        .with(filter))
 }
 
 /// Extends a log filter to hide the warnings of the `madsim` crate, unless the filter already mentions `madsim`.
