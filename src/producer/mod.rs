@@ -65,7 +65,7 @@ use accumulator::Accumulator;
 use application::Call;
 use batches::{ProducerBatch, is_larger_than, record_size_at_most};
 use drain_order::DrainOrder;
-use partitioner::{Choice, Partitioner};
+use partitioner::Partitioner;
 use sender::InFlightProduce;
 use sends::Sends;
 use sequences::Sequences;
@@ -481,11 +481,11 @@ impl Producer {
             let of = TopicPartition { partition, ..to };
             metadata.leader(of).map(|_| (partition, accumulator.queue_length(of)))
         };
-        let choice = || Choice { count, queues: (0..count).filter_map(queue).collect() };
+        let queues = || (0..count).filter_map(queue).collect();
         let last_batch =
             |partition| accumulator.last_batch(TopicPartition { partition, ..to }, first, timestamp);
         let key = first.key.as_deref();
-        let partition = self.partitioner.choose(to.topic, key, choice, last_batch, env.entropy);
+        let partition = self.partitioner.choose((to.topic, count), key, queues, last_batch, env.entropy);
         TopicPartition { partition, ..to }
     }
 

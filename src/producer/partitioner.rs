@@ -44,13 +44,18 @@ struct RoundRobin {
 }
 
 impl RoundRobin {
-    fn choose(&mut self, topic: Topic, choice: &Choice, last_batch: impl FnOnce(i32) -> LastBatch) -> i32 {
-        let available = Vec::from_iter(choice.queues.iter().map(|(partition, _)| *partition));
+    fn choose(
+        &mut self,
+        (topic, count): (Topic, i32),
+        queues: &Queues,
+        last_batch: impl FnOnce(i32) -> LastBatch,
+    ) -> i32 {
+        let available = Vec::from_iter(queues.iter().map(|(partition, _)| *partition));
         let turns = self.turns.entry(topic).or_default();
         let mut next = || {
             let turn = *turns;
             *turns = turn.wrapping_add(1);
-            next_partition(&available, choice.count, None, turn)
+            next_partition(&available, count, None, turn)
         };
         let partition = next();
         if self.rule.skips(last_batch(partition).has_room) { next() } else { partition }
@@ -71,14 +76,9 @@ struct KeylessState {
     is_left: bool,
 }
 
-/// The information about a topic that the partitioner needs to choose a partition.
-#[derive(Clone, Debug)]
-pub struct Choice {
-    /// The number of partitions of the topic.
-    pub count: i32,
-    /// The partitions that have a leader, each with its number of queued batches (`None` if it never had a batch).
-    pub queues: Vec<(i32, Option<u32>)>,
-}
+/// The partitions of a topic that have a leader, each with its number of queued batches (`None` if it never had a
+/// batch). Listing them visits every partition, which a record with a key does not need.
+pub type Queues = Vec<(i32, Option<u32>)>;
 
 /// The state of the last queued batch of a partition.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -105,20 +105,20 @@ impl Partitioner {
     }
 
     /// Chooses the partition for a record. The callback `last_batch` describes the newest queued batch of a partition,
-    /// for example whether the record fits into that batch.
+    /// for example whether the record fits into that batch. `count` is the topic's number of partitions.
     pub fn choose(
         &mut self,
-        topic: Topic,
+        (topic, count): (Topic, i32),
         key: Option<&[u8]>,
-        choice: impl FnOnce() -> Choice,
+        queues: impl FnOnce() -> Queues,
         last_batch: impl FnOnce(i32) -> LastBatch,
         entropy: &mut dyn Entropy,
     ) -> i32 {
         if let Some(key) = key.filter(|_| !self.ignores_keys) {
-            return partition_for_key(key, choice().count);
+            return partition_for_key(key, count);
         }
         if let Some(round_robin) = &mut self.round_robin {
-            return round_robin.choose(topic, &choice(), last_batch);
+            return round_robin.choose((topic, count), &queues(), last_batch);
         }
         let former = self.topics.get(&topic).copied();
         if let Some(KeylessState { partition, bytes, is_left, .. }) = former {
@@ -134,7 +134,7 @@ impl Partitioner {
             Some(spread) if self.rule.takes_turns() => spread.turn.wrapping_add(1),
             _ => entropy.draw(Purpose::Partitioner) as u32,
         };
-        let Choice { count, queues } = choice();
+        let queues = queues();
         let load = if self.adapts { Load::of(&queues, count) } else { None };
         let mut available: Vec<i32> = queues.iter().map(|(partition, _)| *partition).collect();
         if !self.rule.takes_turns() && !self.rule.may_stay() && available.len() > 1 {
@@ -260,11 +260,11 @@ mod tests {
         let era = Era::parse(release).expect("a release");
         let class = [("partitioner.class".to_owned(), format!("org.apache.kafka.clients.producer.{class}"))];
         let mut partitioner = Partitioner::new(&ProducerConfig::new(&era, &class).expect("valid"), &era);
-        let choice = || Choice { count: 4, queues: with_leader.iter().map(|it| (*it, None)).collect() };
+        let queues = || with_leader.iter().map(|it| (*it, None)).collect();
         let last_batch = |_| LastBatch { is_open: false, has_room: false };
         let entropy = &mut Counting(0);
         (0..6)
-            .map(|_| partitioner.choose(Topic::new("t"), Some(b"key"), choice, last_batch, entropy))
+            .map(|_| partitioner.choose((Topic::new("t"), 4), Some(b"key"), queues, last_batch, entropy))
             .collect()
     }
 
