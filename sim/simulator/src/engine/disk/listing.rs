@@ -39,6 +39,11 @@ impl SimDisk {
         Some(self.slots[slot as usize].file.read(position, length))
     }
 
+    /// Returns a value that changes when a process creates, deletes or renames a file. Listing the files takes far longer.
+    pub(crate) fn version_of_names(&self) -> (u64, u64) {
+        (self.tree.operations(), self.files())
+    }
+
     /// Returns the sorted names in a directory. The root directory is `""`. A missing directory has no names.
     pub fn names_in(&self, directory: &str) -> Vec<String> {
         self.tree.list(directory).unwrap_or_default()

@@ -93,6 +93,11 @@ impl Tree {
         }
     }
 
+    /// Returns the number of operations in the file system journal so far.
+    pub fn operations(&self) -> u64 {
+        self.operations
+    }
+
     /// Returns the next sequence number of the file system journal. Each file creation, deletion, rename and truncation
     /// gets such a number.
     pub fn count_operation(&mut self) -> u64 {

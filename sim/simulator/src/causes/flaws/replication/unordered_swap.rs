@@ -58,8 +58,13 @@ fn replaced_segment_lost(run: &Run<'_>, violation: &Finding) -> Option<String> {
     // For each broker, the base offset of the `.swap` segment that it had while it was running, and those of its
     // other segments at that time.
     let mut swapping = SortedMap::new();
+    let mut listed = SortedMap::new();
     run.first(|world| {
         for seen in &world.checks.history.get(partition)?.replicas {
+            let state = (world.disk(seen.node).version_of_names(), seen.lost_power);
+            if listed.insert(seen.node, state) == Some(state) {
+                continue;
+            }
             let paths = world.disk(seen.node).paths();
             let names = Vec::from_iter(paths.iter().filter_map(|path| Some(path.split_once(&directory)?.1)));
             let bases = |suffix: &'static str| names.iter().filter_map(move |name| segment::base_offset(name, suffix));
