@@ -21,6 +21,7 @@ use clap::{Args, ValueEnum};
 use kafka::collections::SortedMap;
 use kafka::era::{Era, Release};
 use simulator::causes::case::Case;
+use simulator::causes::executor::Executor;
 use simulator::causes::failure::Failure;
 use simulator::causes::fixing_changes::FixingChanges;
 use simulator::language::check::eras;
@@ -186,14 +187,7 @@ pub fn museum(arguments: &MuseumArguments, out: &mut Out) -> Result<CommandOutco
         }
         stored.write(file)?;
     }
-    let eras = stored
-        .rungs
-        .iter()
-        .filter_map(|results| Era::parse(&results.era).ok().map(|era| (era.release, results)));
-    let stale =
-        eras.filter(|(release, results)| session.fingerprint(results.wing, *release) != results.fingerprint);
-    let museum =
-        Museum { stale: stale.map(|(release, results)| (results.wing, release)).collect(), book: &stored };
+    let museum = Museum { stale: session.stale(&stored).into_iter().collect(), book: &stored };
     match arguments.format {
         MuseumFormat::Text if arguments.all => out.text(&museum.text()),
         MuseumFormat::Text => out.text(&museum.summary()),
@@ -234,6 +228,22 @@ struct Session<'a> {
 impl Session<'_> {
     fn fingerprint(&mut self, category: BugCategory, release: Release) -> String {
         self.fingerprints.entry((category, release)).or_insert_with(|| fingerprint(category, release)).clone()
+    }
+
+    /// Returns the categories and releases whose stored results are outdated. Finding that out takes some trials each.
+    fn stale(&self, stored: &ResultsFile) -> Vec<(BugCategory, Release)> {
+        let if_stale = |index: usize| {
+            let results = &stored.rungs[index];
+            let (category, release) = (results.wing, Era::parse(&results.era).ok()?.release);
+            let known = self.fingerprints.get(&(category, release)).cloned();
+            let current = known.unwrap_or_else(|| fingerprint(category, release));
+            (current != results.fingerprint).then_some((category, release))
+        };
+        Threads(self.arguments.workers.jobs)
+            .all(stored.rungs.len(), &if_stale)
+            .into_iter()
+            .flatten()
+            .collect()
     }
 
     /// Saves the counts of the trials so far to the results file. If that file is a pipe or a device, it cannot be
