@@ -164,6 +164,12 @@ export class Board {
     ]);
   }
 
+  /** Says which action the page is carrying out. @param {ViewContext} context @param {string} text */
+  showAwaited(context, text) {
+    patch(this.sentence, [text]);
+    this.actions.show(context);
+  }
+
   /** A log that is too long for its box shows its end. This hides what the left edge would cut in two. */
   hideClipped() {
     const clipped = [...this.diagram.tiers.querySelectorAll(".log")].flatMap((log) => {

@@ -104,13 +104,15 @@ export class Playground {
     this.aimsUntil = 0;
     /** What the last drawing has shown. */
     this.drawn = { event: -1, at: 0, speedUp: 0 };
+    /** Whether the next frame must draw. One action changes the page several times, and a drawing takes long. */
+    this.isOutdated = false;
 
     // A step never waits for a judgement or a comparison.
     const secondClerk = new Clerk();
     const challenge = opening.challenge && new ChallengePanel(file.name, opening.about, opening.challenge);
     this.judge = challenge && new Judge(secondClerk, file, challenge);
     this.comparison = new Comparison(secondClerk, file);
-    this.needs = new Needs(() => this.draw());
+    this.needs = new Needs(() => this.drawSoon());
     this.board = new Board(
       opening,
       { challenge, comparison: this.comparison.element },
@@ -155,6 +157,7 @@ export class Playground {
     const frame = (/** @type {number} */ now) => {
       // A browser draws no frames of a hidden page. That time is not played.
       this.advance(Math.max(0, Math.min(now - before, 100)));
+      if (this.isOutdated) this.draw();
       before = now;
       requestAnimationFrame(frame);
     };
@@ -249,7 +252,7 @@ export class Playground {
     this.history.keep(hasActed ? { ...session, keeps } : null);
     this.board.showSession(shown, hasActed);
     this.comparison.show(session, run);
-    this.draw();
+    this.drawSoon();
   }
 
   /**
@@ -259,7 +262,7 @@ export class Playground {
   onCosts(shown, costs) {
     shown.costs = costs;
     shown.news = newsOf(shown.run, shown.picture, costs);
-    this.draw();
+    this.drawSoon();
     if (shown === this.shown && shown.picture.actions.length > 0) this.needs.check(requestOf(this.file, shown.session));
   }
 
@@ -281,10 +284,11 @@ export class Playground {
     const finish = () => {
       this.pendingActions--;
       if (this.pendingActions === 0) this.awaited = "";
-      this.draw();
+      this.drawSoon();
     };
     this.queue = this.queue.then(action).catch(fail).finally(finish);
-    this.draw();
+    // The clock stands until the answer is there, so a whole drawing would only delay the request.
+    if (awaited) this.board.showAwaited(this.context, awaited);
     return this.queue;
   }
 
@@ -434,7 +438,7 @@ export class Playground {
     this.isStuck &&= !isPlaying;
     this.board.playButton.textContent = isPlaying ? "Freeze" : "Play";
     this.board.diagram.packets.setMoving(isPlaying);
-    this.draw();
+    this.drawSoon();
   }
 
   /** Stops the clock at a time. @param {number} micros */
@@ -500,7 +504,12 @@ export class Playground {
     return performance.now() < this.aimsUntil ? 1 : speedUp(timer, this.micros);
   }
 
+  drawSoon() {
+    this.isOutdated = true;
+  }
+
   draw() {
+    this.isOutdated = false;
     if (!this.shown || !this.board.element.isConnected || this.board.element.hidden) return;
     const { context } = this;
     const { picture, news, costs } = this.shown;

@@ -5,7 +5,7 @@ use super::search::Tell;
 use super::session::{COPIES, Prepared, Session, for_each_missed};
 use super::switches::switches;
 use crate::commands::view::model::ViewModel;
-use crate::commands::view::trace::trace;
+use crate::commands::view::trace::without_causes;
 use kafka::time::{Micros, Time};
 use serde_json::{Value, json};
 use simulator::language::grammar::step::Step;
@@ -42,7 +42,7 @@ pub(super) fn play(session: &Session, from: Time, report: Tell<'_>) -> Result<Va
         "window_us": [window.start.0, window.end.0],
         "missed": Value::from_iter(missed),
     });
-    picture["trace"] = trace(&ViewModel::of_state(&played.result));
+    picture["trace"] = without_causes(&ViewModel::of_state(&played.result));
     // The callback ends searches that take too long. The costs are no search, so its result does not apply.
     report(&picture);
     Ok(Costs::of(&played.result).json())

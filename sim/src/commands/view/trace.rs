@@ -26,17 +26,26 @@ const LOST: u8 = 4;
 
 /// Converts a run to a JSON trace.
 pub fn trace(model: &ViewModel<'_>) -> Value {
+    let first = model.moments.first.0;
+    // The JSON trace stores the cause of an event as a distance: 1 means that the previous event was the cause. A cause
+    // during cluster startup is stored as 0, because the trace omits startup.
+    let distance = |(index, (_, cause)): (u64, &(_, EventId))| {
+        cause.0.checked_sub(first).map_or(0, |cause| index - cause.min(index))
+    };
+    let mut trace = without_causes(model);
+    trace["causes"] = (0..).zip(&model.moments.events).map(distance).collect();
+    trace
+}
+
+/// Returns the trace without the cause of each event, which the playground does not read.
+pub(crate) fn without_causes(model: &ViewModel<'_>) -> Value {
     let ViewModel { head, world, moments, story, end, causes, wait } = model;
     let first = moments.first.0;
     let mut before = moments.events[0].0;
     let mut times = Vec::with_capacity(moments.events.len());
-    let mut back = Vec::with_capacity(moments.events.len());
-    for (index, (at, cause)) in (0..).zip(&moments.events) {
+    for (at, _) in &moments.events {
         times.push(at.since(before).0);
         before = *at;
-        // The JSON trace stores the cause of an event as a distance: 1 means that the previous event was the cause. A
-        // cause during cluster startup is stored as 0, because the trace omits startup.
-        back.push(cause.0.checked_sub(first).map_or(0, |cause| index - cause.min(index)));
     }
     let mut sent = first;
     let message = |message: &Message| {
@@ -91,7 +100,6 @@ pub fn trace(model: &ViewModel<'_>) -> Value {
     });
     // `json!` would copy these, and they are most of a trace.
     trace["times"] = times.into();
-    trace["causes"] = back.into();
     trace["partitions"] = partitions(model).into();
     trace["metrics"] = metrics.into();
     trace["messages"] = moments.messages.all.iter().map(message).collect();
