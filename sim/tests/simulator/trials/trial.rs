@@ -53,6 +53,25 @@ fn a_search_shortens_trials_that_pass_and_no_others() {
 }
 
 #[test]
+#[ignore = "it takes minutes"]
+fn the_early_end_changes_no_verdict() {
+    let mut different = Vec::new();
+    for (release, profile) in
+        [("1.1.1", "elections"), ("2.8", "transactions"), ("3.9", "everything"), ("4.4", "everything")]
+    {
+        let question = Question::read(release, &[], profile, &[]).unwrap();
+        for seed in 1..=500 {
+            let (whole, searched) = (question.trial(seed).fails_by, question.searched_trial(seed).fails_by);
+            if searched != whole {
+                different
+                    .push(format!("{}: {searched:?} instead of {whole:?}", question.line_in_short(seed)));
+            }
+        }
+    }
+    assert!(different.is_empty(), "{different:#?}");
+}
+
+#[test]
 fn a_profile_generates_exactly_the_kinds_of_fault_that_it_lists() {
     for profile in [Profile::Log, Profile::Load] {
         let question = Question::new(Era::parse("4.4").unwrap(), profile);
