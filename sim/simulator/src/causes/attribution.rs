@@ -115,7 +115,7 @@ pub fn causes_within(
         // different bug may violate the same property much later.
         let remaining: Vec<_> = left.iter().copied().filter(|name| names.contains(name)).collect();
         let gone: Vec<_> = left[1..].iter().copied().filter(|name| !names.contains(name)).collect();
-        let (consequences, unrelated) = consequences(&base, left[0], &fix, gone);
+        let (consequences, unrelated) = consequences(&search, &fix, gone);
         let alike = search.support(&fix).map_or(0, |support| support.without_fix);
         let fails_by = [left[0]].into_iter().chain(consequences).collect();
         let explained = Explained { fails_by, causes: fix.causes(), alike };
@@ -128,21 +128,21 @@ pub fn causes_within(
     (!limit.is_reached()).then_some(all)
 }
 
-/// Decides which failures of a test run are consequences of its most severe failure (`strongest`). The candidates are
-/// in `gone`: the failures that also disappeared when the most severe one was fixed. Returns the consequences and the
+/// Decides which failures of a test run are consequences of the failure that `search` is about. The candidates
+/// are in `gone`: the failures that also disappeared with its fix. Returns the consequences and the
 /// unrelated failures, as two lists.
 fn consequences(
-    case: &Case,
-    strongest: &str,
+    search: &CauseSearch<'_>,
     fix: &FixingChanges,
     gone: Vec<&'static str>,
 ) -> (Vec<&'static str>, Vec<&'static str>) {
-    let run = (!gone.is_empty()).then(|| case.watched(BUDGET, &mut |_| true)).flatten();
-    let violations = run.map(|run| run.result.violations).unwrap_or_default();
+    let violations = if gone.is_empty() { Vec::new() } else { search.all_violations() };
     let failed_at =
         |name: &&str| violations.iter().find(|it| it.property == *name).map_or(Time::NEVER, |it| it.at);
-    let wrong = WrongTriggers::new(case, gone.iter().map(failed_at).max().unwrap_or(Time::ZERO), BUDGET);
-    gone.into_iter().partition(|name| can_follow(name, strongest, fix, &violations, &wrong))
+    let until = gone.iter().map(failed_at).max().unwrap_or(Time::ZERO);
+    let later = WrongTriggers::new(search.base, until, BUDGET);
+    let wrong = if search.wrong_triggers.reaches(until) { &search.wrong_triggers } else { &later };
+    gone.into_iter().partition(|name| can_follow(name, search.left[0], fix, &violations, wrong))
 }
 
 /// Returns whether the failure `name` can be a consequence of the failure `first`, which `fix` prevents. `violations`

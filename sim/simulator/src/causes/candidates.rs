@@ -5,11 +5,13 @@
 //!    that can cause the failure are considered (`scope`).
 //! 2. After KIP-447, fixes are tried in this order:
 //!    - the prevention of a known bug that the run has marked, or that the run shows and other fixes can hide;
-//!    - one behaviour change of a later release, or the prevention of one known bug ([`super::known`]);
+//!    - one behaviour change of a later release, first of a rule on the failure's path (`path`), or the prevention of
+//!      one known bug ([`super::known`]);
 //!    - several behaviour changes together;
 //!    - the prevention of known bugs together with behaviour changes, because two bugs may violate the same correctness
 //!      property in one run;
 //!    - an upgrade to a later release, because a behaviour change may need message fields that only that release has;
+//!    - each other behaviour change alone, if the run also fails with all of them together;
 //!    - one behaviour change with the message fields of that release, but without its other changes.
 //! 3. If several fixes each prevent the failure, the fix that leaves the run unchanged for the longest time is tested
 //!    first. The other fixes also change behaviour that is not at fault.
@@ -33,6 +35,9 @@ use std::cmp::Reverse;
 /// later Kafka release, and combinations of several changes. The limit is low because confirming one fix takes many
 /// reruns.
 const MOST_TESTED: usize = 3;
+
+/// So many changes of a release are first undone together. If the failure does not come back then, none is undone alone.
+const UNDONE_TOGETHER: usize = 6;
 
 impl CauseSearch<'_> {
     /// Returns whether the failure is gone with the rules of the newest release, or without one of the known flaws that
@@ -82,7 +87,8 @@ impl CauseSearch<'_> {
         self.by_kip_447(&changes)
             .or_else(|| self.by_shown_flaw(&changes, &known))
             .or_else(|| self.by_one_or_by_rules(scope, &changes, &newest, &known))
-            .or_else(|| self.by_several_flaws(&changes, newest, known.clone()))
+            .or_else(|| self.by_several_flaws(&changes, newest.clone(), known.clone()))
+            .or_else(|| self.by_rule_off_path(&changes, &newest))
             .or_else(|| self.by_first_of_two_flaws(&known))
             .or_else(|| self.by_rule_with_later_requests(&changes))
     }
@@ -109,17 +115,13 @@ impl CauseSearch<'_> {
         let one_known = || holding(&mut known.iter());
         let one_rule = |changes: &[Change]| self.alone(changes, &|fix| fix);
         if changes.is_empty() || !self.holds(newest) {
-            // Even if the scenario still fails with all behaviour changes of later Kafka releases applied, try each
-            // change alone. One release may have fixed the failure, and a later release may have brought it back.
-            let each_rule =
-                || changes.iter().map(FixingChanges::rule).filter(|fix| self.holds(fix)).collect();
             let (usual, others): (Vec<&Known>, Vec<&Known>) =
                 known.iter().copied().partition(|it| it.violates.contains(&self.left[0]));
             let mut shown = usual.iter().filter(|known| self.evidence(known).is_some());
             return self
                 .best(holding(&mut shown))
                 .or_else(|| self.best(holding(&mut others.iter())))
-                .or_else(|| self.best(each_rule()));
+                .or_else(|| self.by_each_rule(changes, &|rule| self.rules_on_path().contains(rule)));
         }
         // With KRaft, try each candidate fix individually. Do not search for the first Kafka release in which the run
         // passes, because it may pass there by accident. Many KRaft changes shift the timing of the whole run.
@@ -154,10 +156,30 @@ impl CauseSearch<'_> {
             .or_else(|| self.by_rules(changes, newest))
     }
 
+    /// Tries each change of the chosen rules alone, although the run fails with all changes together. One release may
+    /// have fixed the failure, and a later release may have brought it back.
+    fn by_each_rule(
+        &self,
+        changes: &[Change],
+        is_chosen: &dyn Fn(&'static str) -> bool,
+    ) -> Option<FixingChanges> {
+        let fixes = changes.iter().filter(|change| is_chosen(change.rule)).map(FixingChanges::rule);
+        self.best(fixes.filter(|fix| self.holds(fix)).collect())
+    }
+
+    /// Tries the rules that [`CauseSearch::by_one_or_by_rules`] has left out. That takes a rerun for each, and rarely
+    /// finds anything.
+    fn by_rule_off_path(&self, changes: &[Change], newest: &FixingChanges) -> Option<FixingChanges> {
+        if changes.is_empty() || self.holds(newest) {
+            return None;
+        }
+        self.by_each_rule(changes, &|rule| !self.rules_on_path().contains(rule))
+    }
+
     /// Tries the next change of the rule that has decided the failure, which saves the search among all changes. The
     /// changes of the releases before it must not help.
     fn by_deciding_rule(&self, changes: &[Change]) -> Option<FixingChanges> {
-        let change = changes.iter().find(|change| Some(change.rule) == self.deciding_rule)?;
+        let change = changes.iter().find(|change| Some(change.rule) == self.rules_on_path().deciding)?;
         let earlier = Vec::from_iter(changes.iter().take_while(|other| other.since != change.since).cloned());
         let is_first = || earlier.is_empty() || !self.holds(&together(&earlier));
         Some(FixingChanges::rule(change))
@@ -326,8 +348,7 @@ impl CauseSearch<'_> {
     /// also prevents the failure in reruns with different timing. Among those, prefers the fix that interferes least:
     /// the one whose run is the last to diverge from the failing run.
     fn best(&self, mut fixes: Vec<FixingChanges>) -> Option<FixingChanges> {
-        let unchanged =
-            |fix: &FixingChanges| fix.applied_to(self.base).map(|fixed| self.common_schedule(&fixed).len());
+        let unchanged = |fix: &FixingChanges| self.common_schedule_of(fix).map(|common| common.len());
         if fixes.len() > 1 {
             fixes.sort_by_cached_key(|fix| Reverse(unchanged(fix)));
         }
@@ -366,17 +387,24 @@ impl CauseSearch<'_> {
     }
 
     /// Finds out why an upgrade to a later Kafka release makes the failing run pass. Reruns the test case on
-    /// that release several times, each time with one of the release's behaviour changes undone. Returns the upgrade,
+    /// that release several times, with some of the release's behaviour changes undone. Returns the upgrade,
     /// with a list of the changes without which the failure comes back.
     fn with_deciding_rules(&self, fix: FixingChanges, changes: &[Change]) -> FixingChanges {
         let values = Rules::of(fix.release.expect("this fix consists of a later Kafka release")).values();
         let fixed = fix.applied_to(self.base).expect("the fix has already been applied to this test case");
-        let of_release = changes.iter().filter(|change| values.contains(&(change.rule, change.to)));
-        let decides = |change: &&Change| {
-            self.fails(&fixed.with(&[(change.rule.to_owned(), change.from.to_owned())]), None)
+        let mut of_release = changes.to_vec();
+        of_release.retain(|change| values.contains(&(change.rule, change.to)));
+        let fails_without = |changes: &[Change]| {
+            let undone = changes.iter().map(|change| (change.rule.to_owned(), change.from.to_owned()));
+            self.fails(&fixed.with(&Vec::from_iter(undone)), None)
         };
-        let with_rules =
-            FixingChanges { rules: of_release.filter(decides).cloned().collect(), ..fix.clone() };
+        let mut rules = Vec::new();
+        for group in
+            of_release.chunks(UNDONE_TOGETHER).filter(|group| group.len() == 1 || fails_without(group))
+        {
+            rules.extend(group.iter().filter(|change| fails_without(std::slice::from_ref(change))).cloned());
+        }
+        let with_rules = FixingChanges { rules, ..fix.clone() };
         // Cache the test results of `fix` for `with_rules` too, because their reruns would be identical. Both fixes
         // upgrade to the same Kafka release. `with_rules` only adds the names of the behaviour changes that prevent the
         // failure.

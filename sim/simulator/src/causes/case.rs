@@ -189,13 +189,14 @@ impl Case {
         passes: Option<Passes<'_>>,
     ) -> Option<Gone> {
         let ready = self.ready().ok()?;
-        let Going { record, count_notes, budget, from, reseed, keep, .. } = going;
+        let Going { record, count_notes, budget, from, continuing, reseed, keep, .. } = going;
         let going = Going {
             record,
             count_notes,
             budget,
             forgiving: true,
             from,
+            continuing,
             reseed,
             keep,
             onlooker: Some(onlooker),

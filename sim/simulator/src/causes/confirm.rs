@@ -30,7 +30,7 @@ use crate::base::spec::NetworkSpec;
 use crate::language::grammar::step::Step;
 use crate::language::grammar::step::each_step;
 use crate::language::grammar::words::Span;
-use crate::runner::{Fork, Going, Keep};
+use crate::runner::{Continuing, Fork, Going, Keep};
 use crate::simulation::World;
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
@@ -119,16 +119,31 @@ impl CauseSearch<'_> {
 
     /// Returns the times of the events that the failing run and the run with a candidate fix have in common. Runs
     /// `fixed`, the test case with the fix, until an event occurs at a different time than in the failing run.
-    pub(super) fn common_schedule(&self, fixed: &Case) -> Schedule {
+    fn common_schedule(&self, fixed: &Case) -> Schedule {
         let mut common = Schedule::new();
-        self.rerun(fixed, Going::default(), &mut |world: &World| {
-            let is_same = self.schedule.get(common.len()).is_some_and(|(at, _)| *at == world.now());
-            if is_same {
-                common.push((world.now(), world.events()));
-            }
-            is_same
-        });
+        let continuing = Some(Continuing::nowhere(&self.copies));
+        self.rerun(
+            fixed,
+            Going { continuing, keep: Keep::Spaced, ..Going::default() },
+            &mut |world: &World| {
+                let is_same = self.schedule.get(common.len()).is_some_and(|(at, _)| *at == world.now());
+                if is_same {
+                    common.push((world.now(), world.events()));
+                }
+                is_same
+            },
+        );
         common
+    }
+
+    /// Returns the [`CauseSearch::common_schedule`] of a fix, or `None` if the fix does not apply.
+    pub(super) fn common_schedule_of(&self, fix: &FixingChanges) -> Option<Schedule> {
+        if let Some((_, common)) = self.common_schedules.borrow().iter().find(|(known, _)| known == fix) {
+            return Some(common.clone());
+        }
+        let common = self.common_schedule(&fix.applied_to(self.base)?);
+        self.common_schedules.borrow_mut().push((fix.clone(), common.clone()));
+        Some(common)
     }
 
     /// Checks with reruns under different timing that a candidate fix really prevents the failure. `all_fixes` returns
@@ -146,7 +161,7 @@ impl CauseSearch<'_> {
             return Some(Support { evidence, ..Support::default() });
         }
         let fixed = fix.applied_to(self.base)?;
-        let common = self.common_schedule(&fixed);
+        let common = self.common_schedule_of(fix)?;
         let keeps_timing =
             common.len() == self.schedule.len() && only_flaw.is_some_and(|flaw| !flaw.is_required);
         if keeps_timing && self.trusts_recognition {
@@ -272,7 +287,9 @@ impl CauseSearch<'_> {
     fn forks(&self, fixed: &Case, common: &[(Time, u64)]) -> Forks {
         let events = [self.schedule[common.len().checked_sub(1)?].1, common.last()?.1];
         let fork = |case: &Case, events: u64, keep: Keep| {
-            let going = Going { keep, ..Going::default() };
+            let is_early = |copy: &Fork| copy.world.events() < events;
+            let continuing = Some(Continuing { copies: &self.copies, is_early: &is_early });
+            let going = Going { continuing, keep, ..Going::default() };
             self.rerun(case, going, &mut |world: &World| world.events() <= events)?.forks.pop()
         };
         let both = |keep: fn(u64) -> Keep| {

@@ -43,6 +43,7 @@ pub mod known;
 pub mod limit;
 pub mod longest_waits;
 pub mod only_known;
+mod path;
 mod prevention;
 pub mod purpose;
 pub mod record_life;

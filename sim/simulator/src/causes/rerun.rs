@@ -6,7 +6,7 @@ use super::failing_run::FailingRun;
 use super::failure::Failure;
 use super::limit::Limit;
 use crate::language::check::given::Given;
-use crate::runner::{Budget, Going, RunResult, run_within};
+use crate::runner::{Budget, Continuing, Copies, Going, Keep, RunResult, run_within};
 use crate::simulation::World;
 
 /// The result of a rerun, with regard to one failure.
@@ -64,12 +64,29 @@ impl<'a> Reruns<'a> {
 
     /// Runs a test case until it has `failure`, or else to its end. Returns `None` if the time is used up first.
     pub fn outcome(self, case: &Case, failure: &Failure) -> Option<RerunOutcome> {
+        self.outcome_of(case, failure, Going::default())
+    }
+
+    /// Like [`Reruns::outcome`], for one of several test cases that differ from the failing one from some step on. The
+    /// run continues from one of `copies`, and adds its state before its own first changed step.
+    pub fn outcome_of_late_change(
+        self,
+        case: &Case,
+        failure: &Failure,
+        first_changed_step: usize,
+        copies: &Copies,
+    ) -> Option<RerunOutcome> {
+        let (continuing, keep) = (Some(Continuing::anywhere(copies)), Keep::BeforeStep(first_changed_step));
+        self.outcome_of(case, failure, Going { continuing, keep, ..Going::default() })
+    }
+
+    fn outcome_of(self, case: &Case, failure: &Failure, going: Going<'_>) -> Option<RerunOutcome> {
         if self.limit.is_reached() {
             return None;
         }
         let mut watch = ViolationWatch::of(failure);
         let mut onlooker = |world: &World| !watch.sees_it(world) && !self.limit.is_reached();
-        let gone = case.watched(self.budget, &mut onlooker);
+        let gone = case.go(Going { budget: self.budget, ..going }, &mut onlooker, None);
         if self.limit.is_reached() {
             return None;
         }

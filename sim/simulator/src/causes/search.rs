@@ -4,7 +4,7 @@
 //! A property that is checked throughout the run is violated either soon after the injected faults or not at all. A
 //! rerun is therefore stopped if it has no violation by the time of the original failure plus `AFTERMATH`. This skips
 //! the idle time at the end, which is most of a run. The analysis of a trial takes two more shortcuts
-//! ([`CauseSearch::of_trial`]).
+//! ([`CauseSearch::of_trial`]). A test case that is run again continues from a copy of its earlier run.
 
 use super::case::Case;
 use super::cleanup::cleans_up;
@@ -13,12 +13,13 @@ use super::failure::{BUDGET, NEVER_ENDS};
 use super::fixing_changes::FixingChanges;
 use super::known::Known;
 use super::limit::Limit;
+use super::path::RulesOnPath;
 use super::replay::Run;
 use super::support::{Schedule, Support, Variation};
 use super::triggers::WrongTriggers;
 use crate::checkers::findings::Finding;
 use crate::checkers::{PROPERTIES, Violation};
-use crate::runner::{Budget, Fork, Going, Gone, Onlooker, RunResult};
+use crate::runner::{Budget, Continuing, Copies, Fork, Going, Gone, Keep, Onlooker, RunResult};
 use crate::simulation::World;
 use kafka::collections::SortedMap;
 use kafka::ids::TopicPartition;
@@ -88,13 +89,17 @@ pub struct CauseSearch<'a> {
     /// The evidence that the failing run has for each known flaw that has been looked for.
     evidence: RefCell<SortedMap<&'static str, Option<Option<Shown>>>>,
     /// The events before the failure that can start a known flaw, and that had no reason.
-    wrong_triggers: WrongTriggers<'a>,
+    pub(super) wrong_triggers: WrongTriggers<'a>,
     /// Whether a cause that the failing run itself shows is accepted without reruns under other timing.
     pub(super) trusts_recognition: bool,
     /// Whether a rerun that passes may end as soon as its cluster has recovered.
     ends_early: bool,
-    /// The rule that has decided the event in which the failure came about, if the story names one.
-    pub(super) deciding_rule: Option<&'static str>,
+    /// The rules that have decided something on the way to the failure. Finding them takes a recorded rerun.
+    rules_on_path: OnceCell<RulesOnPath>,
+    /// Copies of the failing run, and of its reruns with the likely fixes.
+    pub(super) copies: Copies,
+    /// The results of [`CauseSearch::common_schedule`] for the fixes that have been compared with the failing run.
+    pub(super) common_schedules: RefCell<Vec<(FixingChanges, Schedule)>>,
 }
 
 impl<'a> CauseSearch<'a> {
@@ -127,9 +132,18 @@ impl<'a> CauseSearch<'a> {
         CauseSearch { limit, ..self }
     }
 
-    /// Returns the search with the rule that it tries before the other changes of later releases.
-    pub(super) fn decided_by(self, deciding_rule: Option<&'static str>) -> CauseSearch<'a> {
-        CauseSearch { deciding_rule, ..self }
+    /// Returns the search for a caller that has recorded the failing run already.
+    pub(super) fn knowing(self, rules: RulesOnPath) -> CauseSearch<'a> {
+        CauseSearch { rules_on_path: OnceCell::from(rules), ..self }
+    }
+
+    /// Returns the rules that have decided something on the way to the failure.
+    pub(super) fn rules_on_path(&self) -> &RulesOnPath {
+        self.rules_on_path.get_or_init(|| {
+            let is_before = &mut |world: &World| self.failed_at.is_none_or(|at| world.now() <= at);
+            let gone = self.rerun(self.base, Going { record: true, ..Going::default() }, is_before);
+            gone.map(|gone| RulesOnPath::in_run(&gone.result, self.left[0])).unwrap_or_default()
+        })
     }
 
     /// Returns a new search for the same failure, for which a violation in another partition is no recurrence.
@@ -176,8 +190,10 @@ impl<'a> CauseSearch<'a> {
             failed_at.is_none()
         };
         let passes = |result: &RunResult| !judge(result).contains(&left[0]);
-        let gone =
-            base.go(Going { budget, ..Going::default() }, &mut onlooker, ends_early.then_some(&passes));
+        let copies = Copies::default();
+        let continuing = Some(Continuing::nowhere(&copies));
+        let going = Going { budget, continuing, keep: Keep::Spaced, ..Going::default() };
+        let gone = base.go(going, &mut onlooker, ends_early.then_some(&passes));
         let world = gone.map(|gone| gone.result.world);
         let violations = world.as_ref().map_or(&[][..], |world| world.checks.findings());
         let violation = violations.iter().find(is_it).cloned();
@@ -203,7 +219,9 @@ impl<'a> CauseSearch<'a> {
             wrong_triggers: WrongTriggers::new(base, until, budget),
             trusts_recognition: false,
             ends_early,
-            deciding_rule: None,
+            rules_on_path: OnceCell::new(),
+            copies,
+            common_schedules: RefCell::default(),
         }
     }
 
@@ -230,9 +248,25 @@ impl<'a> CauseSearch<'a> {
     /// Runs a test case to its end and returns the names of all its failures, or `None` if the case is invalid.
     pub fn fails_by(&self, case: &Case) -> Option<Vec<&'static str>> {
         let passes = |result: &RunResult| self.passes(result, self.left);
-        let going = Going { budget: self.budget, ..Going::default() };
-        let gone = case.go(going, &mut |_| true, self.ends_early.then_some(&passes))?;
+        let gone = case.go(self.continued(), &mut |_| true, self.ends_early.then_some(&passes))?;
         Some((self.judge)(&gone.result))
+    }
+
+    /// Returns all violations of the failing run, also those after the failure.
+    pub(super) fn all_violations(&self) -> Vec<Violation> {
+        self.base
+            .go(self.continued(), &mut |_| true, None)
+            .map(|gone| gone.result.violations)
+            .unwrap_or_default()
+    }
+
+    /// Returns the options of a rerun of which only the end matters.
+    fn continued(&self) -> Going<'_> {
+        Going {
+            budget: self.budget,
+            continuing: Some(Continuing::anywhere(&self.copies)),
+            ..Going::default()
+        }
     }
 
     /// Returns whether a rerun has passed the time of the original failure, and has none of these failures.
@@ -245,27 +279,20 @@ impl<'a> CauseSearch<'a> {
     pub(super) fn rerun(&self, case: &Case, going: Going<'_>, onlooker: Onlooker<'_>) -> Option<Gone> {
         let left = Some(self.events_left.get()).filter(|left| *left > 0 && !self.limit.is_reached())?;
         let onlooker = &mut |world: &World| onlooker(world) && !self.limit.is_reached();
-        let before = going.from.map_or(0, |fork| fork.world.events());
         let passes = |result: &RunResult| self.passes(result, &self.left[..1]);
         let gone =
             case.go(Going { budget: self.budget, ..going }, onlooker, self.ends_early.then_some(&passes))?;
-        self.events_left.set(left.saturating_sub(gone.result.world.events() - before));
+        self.events_left.set(left.saturating_sub(gone.result.world.events() - gone.reused_events));
         (!self.limit.is_reached()).then_some(gone)
     }
 
-    /// Reruns a variant (`case`) of the failing scenario, and returns the names of the rerun's failures. `from`
-    /// optionally gives a saved simulation state to start from, and a seed.
+    /// Reruns a variant (`case`) of the failing scenario, and returns the names of the rerun's failures.
     ///
     /// The rerun stops early in two cases:
     ///
     /// - The original failure occurs again.
     /// - The simulated time reaches the time of the original failure plus `longer`. The rerun then counts as passing.
-    fn run_until_decided(
-        &self,
-        case: &Case,
-        from: Option<(&Fork, u64)>,
-        longer: Micros,
-    ) -> Option<Vec<&'static str>> {
+    fn run_until_decided(&self, case: &Case, going: Going<'_>, longer: Micros) -> Option<Vec<&'static str>> {
         let until = self.failed_at.map_or(Time::NEVER, |at| at + longer);
         let wanted = self.left[0];
         let is_wanted = |violation: &Violation| {
@@ -279,8 +306,7 @@ impl<'a> CauseSearch<'a> {
             holds = world.now() > until;
             !failed && !holds
         };
-        let (from, reseed) = from.unzip();
-        let gone = self.rerun(case, Going { from, reseed, ..Going::default() }, &mut onlooker)?;
+        let gone = self.rerun(case, going, &mut onlooker)?;
         Some(match (failed, holds) {
             (true, _) => vec![wanted],
             (false, true) => Vec::new(),
@@ -293,18 +319,24 @@ impl<'a> CauseSearch<'a> {
     }
 
     /// Runs `case`, a modified copy of the failing scenario. Returns whether the failure of the original run occurs
-    /// again.
+    /// again. `from` optionally gives a saved simulation state to start from, and a seed.
     pub(super) fn fails(&self, case: &Case, from: Option<(&Fork, u64)>) -> bool {
-        self.run_until_decided(case, from, RECURS_WITHIN).is_some_and(|names| names.contains(&self.left[0]))
+        let (from, reseed) = from.unzip();
+        let going = Going { from, reseed, ..Going::default() };
+        self.run_until_decided(case, going, RECURS_WITHIN).is_some_and(|names| names.contains(&self.left[0]))
     }
 
     /// Reruns a failing scenario with a candidate fix applied (`case`), and returns true if the original failure no
     /// longer occurs. Returns false if the rerun never ends, because that does not prove that the failure is gone.
-    fn is_gone(&self, case: &Case) -> bool {
-        self.run_until_decided(case, None, AFTERMATH).is_some_and(|names| {
-            let ends = !names.contains(&NEVER_ENDS) || self.left.contains(&NEVER_ENDS);
-            ends && !names.contains(&self.left[0])
-        })
+    fn is_gone(&self, case: &Case, keep: Keep) -> bool {
+        let is_early = |fork: &Fork| self.failed_at.is_none_or(|at| fork.world.now() < at);
+        let continuing = Some(Continuing { copies: &self.copies, is_early: &is_early });
+        self.run_until_decided(case, Going { continuing, keep, ..Going::default() }, AFTERMATH).is_some_and(
+            |names| {
+                let ends = !names.contains(&NEVER_ENDS) || self.left.contains(&NEVER_ENDS);
+                ends && !names.contains(&self.left[0])
+            },
+        )
     }
 
     /// Reruns the failing scenario with a candidate fix, such as a behaviour change of a later Kafka release.
@@ -313,7 +345,9 @@ impl<'a> CauseSearch<'a> {
         if let Some((_, holds)) = self.tried.borrow().iter().find(|(tried, _)| tried == fix) {
             return *holds;
         }
-        let holds = fix.applied_to(self.base).is_some_and(|case| self.is_gone(&case));
+        // Most reruns with a rule only exclude that rule. A flaw is mostly tried because the run shows it.
+        let keep = if fix.known.is_empty() { Keep::Nothing } else { Keep::Spaced };
+        let holds = fix.applied_to(self.base).is_some_and(|case| self.is_gone(&case, keep));
         self.tried.borrow_mut().push((fix.clone(), holds));
         holds
     }
@@ -322,7 +356,8 @@ impl<'a> CauseSearch<'a> {
     /// includes the original seed.
     pub(super) fn holds_from_other_seeds(&self, fix: &FixingChanges) -> bool {
         let Some(case) = fix.applied_to(self.base) else { return false };
-        self.holds(fix) && self.seeds_alike().iter().all(|seed| self.is_gone(&case.with_seed(*seed)))
+        self.holds(fix)
+            && self.seeds_alike().iter().all(|seed| self.is_gone(&case.with_seed(*seed), Keep::Nothing))
     }
 
     /// Searches the failing run for evidence that a known Kafka bug was triggered (see [`Known::evidence_in`]). A run

@@ -87,6 +87,11 @@ impl<'a> WrongTriggers<'a> {
         WrongTriggers { case, until, budget, found: OnceCell::new() }
     }
 
+    /// Returns whether a failure at this time may be asked about.
+    pub(super) fn reaches(&self, at: Time) -> bool {
+        at <= self.until
+    }
+
     /// Returns the first wrong trigger that can have led to a failure. `first` has the time and the partition of its
     /// first violation, if it is the failure of a property.
     pub fn before(&self, failure: &str, first: Option<(Time, TopicPartition)>) -> Option<&WrongTrigger> {

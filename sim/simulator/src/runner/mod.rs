@@ -26,6 +26,7 @@ pub mod calls;
 pub(crate) mod client_outcome;
 pub mod compare;
 pub mod conditions;
+mod copies;
 pub mod driven;
 mod elsewhere;
 mod entry;
@@ -33,6 +34,7 @@ pub mod feed;
 mod feed_records;
 mod fork;
 pub mod goals;
+mod going;
 mod groups;
 pub mod in_progress;
 pub(crate) mod key_readers;
@@ -68,14 +70,16 @@ pub(crate) use act::At;
 #[cfg(feature = "cli")]
 pub use boot::started_cluster;
 pub use budget::Budget;
+pub use copies::Copies;
 pub use entry::{
     realise, run, run_kept, run_measured, run_prepared, run_probed, run_regardless, run_regardless_within,
     run_watched, run_within,
 };
 #[cfg(feature = "cli")]
 pub use entry::{realise_prepared, run_charted};
-pub(crate) use fork::go_prepared;
-pub use fork::{Fork, Going, Gone, Keep, go};
+pub use fork::{Fork, Keep};
+pub(crate) use going::go_prepared;
+pub use going::{Continuing, Going, Gone, go};
 pub(crate) use recovery::Passes;
 pub use result::{Aborted, RunResult, Unmet, numbers};
 pub(crate) use without_effect::{EffectTracker, Needs};

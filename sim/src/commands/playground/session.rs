@@ -20,12 +20,11 @@ use simulator::language::grammar::step::{Kind, Step};
 use simulator::language::grammar::words::{Setting, Span, Table};
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Path;
-use simulator::runner::played::copies::Copies;
-use simulator::runner::played::{Observe, Played, play};
+use simulator::runner::played::{Observe, Played, PlayedCopies, play};
 use simulator::runner::{first_era, seed_of};
 
 /// The copies of the latest runs. They save time, and change no answer.
-pub(super) static COPIES: Copies = Copies::new();
+pub(super) static COPIES: PlayedCopies = PlayedCopies::for_playing();
 
 /// How long a scenario runs after its last fault, unless the learner watches for longer.
 pub(super) const AFTERWARDS: Micros = Micros(30_000_000);

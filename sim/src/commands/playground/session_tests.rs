@@ -8,7 +8,7 @@ use kafka::time::Time;
 use serde_json::{Value, json};
 use simulator::language::builtin;
 use simulator::runner::played::Observe;
-use simulator::runner::played::copies::Copies;
+use simulator::runner::played::PlayedCopies;
 
 fn ask(question: &Value) -> Value {
     answer(&question.to_string(), &mut |_| true)
@@ -235,7 +235,7 @@ fn the_costs_of_a_session_are_those_that_trial_run_finds_in_its_file() {
 
 #[test]
 fn a_run_that_continues_from_a_copy_equals_one_from_the_start() {
-    let copies = Copies::new();
+    let copies = PlayedCopies::for_playing();
     let recorded = |words: &str, from_seconds: u64, copies| {
         let mut session = session("tour/hands-on", &json!({ "set": { "acks": 1 } }));
         session["steps"] = steps(words);
@@ -251,17 +251,18 @@ fn a_run_that_continues_from_a_copy_equals_one_from_the_start() {
         }
         trace["costs"] = Costs::of(&played.result).json();
         trace["steps"] = json!([played.actions.len(), played.missed_steps]);
-        trace
+        (trace, played.began_at)
     };
     // The learner watches, acts, goes back to act differently, and acts at the very time of a copy.
-    for (words, from_seconds) in [
-        ("3s, cut broker-0 broker-1, resume broker-2, 30s", 8),
-        ("3s, cut broker-0 broker-1, resume broker-2, 24s, kill broker-0, 30s", 32),
-        ("3s, cut broker-0 broker-1, resume broker-2, 17s, kill consumer-1, 30s", 25),
-        ("3s, cut broker-0 broker-1, resume broker-2, 15987ms, kill broker-1, 30s", 31),
+    for (words, from_seconds, copied_seconds) in [
+        ("3s, cut broker-0 broker-1, resume broker-2, 30s", 8, 0),
+        ("3s, cut broker-0 broker-1, resume broker-2, 24s, kill broker-0, 30s", 32, 30),
+        ("3s, cut broker-0 broker-1, resume broker-2, 17s, kill consumer-1, 30s", 25, 20),
+        ("3s, cut broker-0 broker-1, resume broker-2, 15987ms, kill broker-1, 30s", 31, 20),
     ] {
-        let (continued, whole) =
-            (recorded(words, from_seconds, Some(&copies)), recorded(words, from_seconds, None));
+        let (continued, began_at) = recorded(words, from_seconds, Some(&copies));
+        assert_eq!(began_at, Time(copied_seconds * 1_000_000), "after {words}");
+        let (whole, _) = recorded(words, from_seconds, None);
         let keys = whole.as_object().unwrap().keys();
         let different = Vec::from_iter(keys.filter(|key| continued[key] != whole[key]));
         assert!(different.is_empty(), "{different:?} after {words}");

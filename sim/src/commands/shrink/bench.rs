@@ -15,15 +15,16 @@
 //!
 //! - The candidate must pass with the fix. In that run, it must not have more timed-out waits than the current scenario
 //!   has.
-//! - The candidate must still fail with each behaviour change that Kafka made before the fix.
+//! - The candidate must still fail with each behaviour change that Kafka made before the fix (`earlier_changes.rs`).
 //! - If the cause is a known flaw, the candidate's run must have the evidence of that flaw.
 //! - If no fix is known, the candidate must fail with every behaviour change. The last copy of the lost record must
 //!   also be removed in the same way.
 //! - Damage and unmet steps must be the same in the sense of `sameness.rs`.
 //!
-//! To save time, the shrinker keeps simulation snapshots, called forks, between the steps of the current scenario. It
-//! does so both without and with the fix. A candidate resumes from the last snapshot before its first changed step.
+//! To save time, the shrinker keeps copies of the current scenario's run between its steps, both without and with the
+//! fix. A candidate continues from the last copy before its first changed step.
 
+use super::earlier_changes::preventing;
 use super::limits;
 use super::order::{CountUnwanted, Progress};
 use super::sameness::Sameness;
@@ -42,7 +43,7 @@ use simulator::language::grammar::step::Step;
 use simulator::language::grammar::words::Span;
 use simulator::language::syntax::problem::Problem;
 use simulator::language::syntax::source::Path;
-use simulator::runner::{Budget, Fork, Going, Gone, Keep, go};
+use simulator::runner::{Budget, Continuing, Copies, Fork, Going, Gone, Keep, go};
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
@@ -82,6 +83,8 @@ pub struct Bench<'a, C> {
     pub(super) unwanted: Option<CountUnwanted>,
     release: Release,
     held: Current,
+    /// Only [`Bench::hold`] adds to these, so what a candidate finds does not depend on the order of threads.
+    copies: Copies,
     budget: Budget,
     last_copy: Option<Arc<str>>,
     sameness: Option<Sameness>,
@@ -102,30 +105,20 @@ pub struct Bench<'a, C> {
     run: AtomicU64,
 }
 
-/// The smallest failing scenario that the shrinker has found so far, with snapshots from two runs of it: the failing
-/// run, and a run with the fix for the failure applied.
+/// The smallest failing scenario that the shrinker has found so far.
 struct Current {
     plan: Scenario,
-    unfixed: ForkedRun,
-    fixed: Option<ForkedRun>,
+    ready: ValidScenario,
+    /// The state of the failing run before each step, and after the last.
+    forks: Vec<Fork>,
     /// The properties that the shrinker's smallest failing scenario violates, and the records that it loses.
     verdict: Verdict,
     /// The JSON paths of the wait steps that time out when the scenario runs with the fix for its failure.
     unmet: BTreeSet<String>,
 }
 
-/// A validated scenario, and the simulation snapshots that were saved during its run. To test a scenario that begins
-/// with the same steps, the shrinker resumes from a snapshot instead of simulating those steps again.
-struct ForkedRun {
-    ready: ValidScenario,
-    forks: Vec<Fork>,
-}
-
 /// The number of candidate scenarios that the shrinker tries between two calls of the progress callback.
 const AT_ONCE: usize = 16;
-
-/// The maximum number of simulation snapshots that the shrinker keeps from the run with the fix applied.
-const MOST_FORKS: usize = 64;
 
 impl<'a, C: Executor> Bench<'a, C> {
     /// Prepares to shrink a failing test case.
@@ -153,9 +146,8 @@ impl<'a, C: Executor> Bench<'a, C> {
         // A simplified scenario must still fail with every Kafka behaviour change in `before`. Remove the changes that
         // make even the original scenario pass, or the shrinker would reject every simplification. These changes have
         // already been ruled out as the cause.
-        before.retain(|change| {
-            case.with(&[change.as_override()]).fails(&failure, Case::budget(events)) != Some(false)
-        });
+        let preventing = Vec::from_iter(preventing(&before, &case, &failure, Case::budget(events)).cloned());
+        before.retain(|change| !preventing.contains(change));
         let mut plan = case.plan.clone();
         // A test case is a scenario plus a release, a seed and overrides of release-dependent Kafka behaviours
         // (`case.rules`). Copy the overrides into the scenario, so that the shrunk scenario also fails when it is run
@@ -177,11 +169,12 @@ impl<'a, C: Executor> Bench<'a, C> {
             release: case.release,
             held: Current {
                 plan,
-                unfixed: ForkedRun { ready, forks: Vec::new() },
-                fixed: None,
+                ready,
+                forks: Vec::new(),
                 verdict: Verdict::default(),
                 unmet: BTreeSet::new(),
             },
+            copies: Copies::default(),
             budget: Case::budget(events),
             last_copy: None,
             sameness: None,
@@ -195,7 +188,7 @@ impl<'a, C: Executor> Bench<'a, C> {
             skipped: AtomicU64::new(0),
             run: AtomicU64::new(0),
         };
-        let gone = bench.go(&bare, None, Keep::Nothing).expect("the test case has just been validated");
+        let gone = bench.go(&bare).expect("the test case has just been validated");
         bench.last_copy = bench.failure.last_copy(&gone.result);
         bench.sameness = Sameness::of(&bare, &gone.result, &bench.failure, bench.budget);
         let is_unmet = bench.failure.unmet_step(&gone.result).is_some();
@@ -227,7 +220,7 @@ impl<'a, C: Executor> Bench<'a, C> {
     /// Returns the snapshot of the simulation before the step at `index`, from the run of the smallest failing scenario
     /// found so far. The index after the last step has one too.
     pub fn fork_before(&self, index: usize) -> Option<&Fork> {
-        self.held.unfixed.forks.iter().find(|fork| fork.step == index)
+        self.held.forks.iter().find(|fork| fork.step == index)
     }
 
     /// Returns the violated properties and the lost records of the smallest failing scenario that the shrinker has
@@ -243,7 +236,7 @@ impl<'a, C: Executor> Bench<'a, C> {
 
     /// Returns the validated form of the smallest failing scenario that the shrinker has found so far.
     pub fn ready(&self) -> &ValidScenario {
-        &self.held.unfixed.ready
+        &self.held.ready
     }
 
     /// Returns the number of events that were skipped by starting from saved simulation states, and the number that
@@ -278,18 +271,24 @@ impl<'a, C: Executor> Bench<'a, C> {
         self.reason.fix()?.applied_to(case)
     }
 
-    /// Runs a test case. If the case begins with the same steps as the earlier run `past`, those steps are not
-    /// simulated again: the run starts from a simulation state that was saved during `past`.
-    fn go(&self, case: &Case, past: Option<&ForkedRun>, keep: Keep) -> Option<Gone> {
+    /// Runs a test case, from the latest copy that fits it.
+    fn go(&self, case: &Case) -> Option<Gone> {
+        self.go_with(case, Continuing::anywhere(&self.copies), Keep::Nothing)
+    }
+
+    /// Runs a test case from its start, and copies it before each step.
+    fn go_copying(&self, case: &Case) -> Option<Gone> {
+        self.go_with(case, Continuing::nowhere(&self.copies), Keep::Steps)
+    }
+
+    fn go_with(&self, case: &Case, continuing: Continuing<'_>, keep: Keep) -> Option<Gone> {
         let ready = case.ready().ok()?;
-        let fork = past
-            .filter(|past| same_world(past.ready.scenario(), &case.plan))
-            .and_then(|past| past.forks.iter().rev().find(|fork| fork.is_valid_for(&past.ready, &ready)));
-        let going = Going { budget: self.budget, forgiving: true, from: fork, keep, ..Going::default() };
+
+        let continuing = Some(continuing);
+        let going = Going { budget: self.budget, forgiving: true, continuing, keep, ..Going::default() };
         let gone = go(&ready, era_of(&ready), case.seed, going);
-        let skipped = fork.map_or(0, |fork| fork.world.events());
-        self.skipped.fetch_add(skipped, Ordering::Relaxed);
-        self.run.fetch_add(gone.result.events - skipped, Ordering::Relaxed);
+        self.skipped.fetch_add(gone.reused_events, Ordering::Relaxed);
+        self.run.fetch_add(gone.result.events - gone.reused_events, Ordering::Relaxed);
         Some(gone)
     }
 
@@ -307,7 +306,7 @@ impl<'a, C: Executor> Bench<'a, C> {
             return None;
         }
         let case = self.case_of(plan.clone());
-        let gone = self.go(&case, Some(&self.held.unfixed), Keep::Nothing)?;
+        let gone = self.go(&case)?;
         if gone.result.unmet.is_some()
             || !self.other_unmet(&gone).is_empty()
             || !self.failure.is_in(&gone.result)
@@ -332,7 +331,7 @@ impl<'a, C: Executor> Bench<'a, C> {
             Reason::Unattributed(_) => {}
             _ => {
                 let fixed = self.fixed(&case)?;
-                let fixed = self.go(&fixed, self.held.fixed.as_ref(), Keep::Nothing)?;
+                let fixed = self.go(&fixed)?;
                 if fixed.result.unmet.is_some()
                     || fixed.unmet.len() > self.held.unmet.len()
                     || self.failure.is_in(&fixed.result)
@@ -349,9 +348,7 @@ impl<'a, C: Executor> Bench<'a, C> {
         if !known.all(|flaw| flaw.evidence_in(&run).is_some()) {
             return None;
         }
-        let fails = |case: &Case| case.fails(&self.failure, self.budget);
-        let early = |change: &Change| fails(&case.with(&[change.as_override()])) == Some(false);
-        if self.before.iter().any(early) {
+        if preventing(&self.before, &case, &self.failure, self.budget).next().is_some() {
             return None;
         }
         Some(Tried { realised: gone.realised, verdict: gone.result.verdict })
@@ -370,10 +367,10 @@ impl<'a, C: Executor> Bench<'a, C> {
     /// Returns how long the step at `index` takes with the scenario's own seed, unless a step is not met.
     pub(super) fn duration_of(&self, plan: &Scenario, index: usize) -> Option<Micros> {
         let prefix = Scenario { steps: plan.steps[..=index].to_vec(), ..plan.clone() };
-        let gone = self.go(&self.case_of(prefix), Some(&self.held.unfixed), Keep::Steps)?;
+        let gone = self.go(&self.case_of(prefix))?;
         let start = self.fork_before(index)?;
-        let end = gone.forks.iter().find(|fork| fork.step == index + 1)?;
-        gone.unmet.is_empty().then(|| end.world.now().since(start.world.now()))
+        let is_met = gone.unmet.is_empty() && gone.result.unmet.is_none();
+        is_met.then(|| gone.result.ended.since(start.world.now()))
     }
 
     /// Returns whether the scenario in `case`, run with `seed`, still has the failure that is being shrunk. All of
@@ -384,7 +381,7 @@ impl<'a, C: Executor> Bench<'a, C> {
     /// - If `same_verdict` is set, the first run has exactly the violations and lost records in `verdict`.
     pub fn fails_from(&self, case: &Case, seed: u64, verdict: &Verdict) -> bool {
         let case = with_timing_of(case, seed);
-        let Some(gone) = self.go(&case, None, Keep::Nothing) else { return false };
+        let Some(gone) = self.go(&case) else { return false };
         gone.result.unmet.is_none()
             && self.other_unmet(&gone).is_empty()
             && self.failure.is_in(&gone.result)
@@ -444,19 +441,14 @@ impl<'a, C: Executor> Bench<'a, C> {
     /// the run.
     pub fn hold(&mut self, plan: Scenario) -> bool {
         let case = self.case_of(plan.clone());
-        let Some(gone) = self.go(&case, None, Keep::Steps) else { return false };
+        let Some(gone) = self.go_copying(&case) else { return false };
         if !self.failure.is_in(&gone.result) {
             return false;
         }
         let Ok(ready) = case.ready() else { return false };
-        let (unfixed, verdict) = (ForkedRun { ready, forks: gone.forks }, gone.result.verdict);
-        let mut unmet = BTreeSet::new();
-        let fixed = self.fixed(&case).and_then(|fixed| {
-            let gone = self.go(&fixed, None, Keep::Steps)?;
-            unmet = gone.unmet;
-            Some(ForkedRun { ready: fixed.ready().ok()?, forks: spread(gone.forks) })
-        });
-        self.held = Current { plan, unfixed, fixed, verdict, unmet };
+        let with_fix = self.fixed(&case).and_then(|fixed| self.go_copying(&fixed));
+        let unmet = with_fix.map(|gone| gone.unmet).unwrap_or_default();
+        self.held = Current { plan, ready, forks: gone.forks, verdict: gone.result.verdict, unmet };
         true
     }
 }
@@ -483,21 +475,6 @@ fn final_idle_time(plan: &Scenario) -> Micros {
         Some(Step::RunFor(span)) => span.0,
         _ => Micros::ZERO,
     }
-}
-
-/// Returns whether two scenarios have the same seed, cluster and timing options. Only then can a run of one scenario
-/// start from a simulation state that was saved during a run of the other.
-fn same_world(one: &Scenario, other: &Scenario) -> bool {
-    one.seed == other.seed
-        && one.cluster == other.cluster
-        && (one.event_order, one.phases) == (other.event_order, other.phases)
-}
-
-/// Reduces the simulation snapshots that were saved during a run to at most [`MOST_FORKS`]. The remaining snapshots are
-/// evenly spaced.
-fn spread(forks: Vec<Fork>) -> Vec<Fork> {
-    let every = forks.len().div_ceil(MOST_FORKS).max(1);
-    forks.into_iter().step_by(every).collect()
 }
 
 /// The default time limit of a `run_until` step.

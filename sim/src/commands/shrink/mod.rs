@@ -22,6 +22,7 @@ pub mod bench;
 pub mod cluster;
 pub mod conditions;
 pub mod defaults;
+mod earlier_changes;
 mod edits;
 mod limits;
 mod network;

@@ -24,6 +24,7 @@ use simulator::causes::trail::Trail;
 use simulator::causes::wait_parts::DividedWait;
 use simulator::history::waits::{Wait, WaitKind};
 use simulator::language::syntax::problem::Problem;
+use simulator::runner::Copies;
 use std::collections::BTreeSet;
 
 /// A part of the analysis and of its report.
@@ -296,8 +297,9 @@ fn of_failure<C: Executor>(
                 why.fields = variations::fields(case, failure, reruns);
                 let mut needed = BTreeSet::new();
                 if why.tries_each_step() {
-                    why.steps = variations::steps(case, failure, reruns, is_slow, executor);
-                    needed = variations::sufficient(case, failure, reruns, &why.steps);
+                    let copies = Copies::default();
+                    why.steps = variations::steps(case, failure, reruns, is_slow, &copies, executor);
+                    needed = variations::sufficient(case, failure, reruns, &why.steps, &copies);
                 }
                 why.slice = run.slice(failure, &trail, &needed);
                 !(why.tries_each_step() && reruns.limit.is_reached())

@@ -14,6 +14,7 @@ use simulator::causes::failure::Failure;
 use simulator::causes::purpose::Purpose;
 use simulator::causes::rerun::{RerunOutcome, Reruns};
 use simulator::language::grammar::step::{Kind, Step};
+use simulator::runner::Copies;
 use std::collections::BTreeSet;
 
 /// The outcome of rerunning a failing test case with one behaviour change of a later Kafka release applied.
@@ -56,6 +57,7 @@ pub fn steps<C: Executor>(
     failure: &Failure,
     reruns: Reruns<'_>,
     is_thorough: bool,
+    copies: &Copies,
     executor: &C,
 ) -> Vec<Spared> {
     let removes_traffic = is_thorough || failure.is_of_liveness();
@@ -65,7 +67,7 @@ pub fn steps<C: Executor>(
         if step.kind() == Kind::Time || is_traffic && !removes_traffic || reruns.limit.is_reached() {
             return None;
         }
-        let outcome = reruns.outcome(&without_step(case, index), failure)?;
+        let outcome = reruns.outcome_of_late_change(&without_step(case, index), failure, index, copies)?;
         Some(Spared {
             index,
             step: step.clone(),
@@ -135,14 +137,20 @@ pub(super) fn named(step: &Step) -> Vec<&str> {
 /// Returns the indexes of all steps except those that the failure is known not to need, even when its redundant faults
 /// are gone. If either of two faults is enough for the failure, neither is needed, but the result has the earlier
 /// one.
-pub fn sufficient(case: &Case, failure: &Failure, reruns: Reruns<'_>, spared: &[Spared]) -> BTreeSet<usize> {
+pub fn sufficient(
+    case: &Case,
+    failure: &Failure,
+    reruns: Reruns<'_>,
+    spared: &[Spared],
+    copies: &Copies,
+) -> BTreeSet<usize> {
     let mut indexes: BTreeSet<usize> = (0..case.plan.steps.len()).collect_btree_set();
     let mut reduced = case.clone();
     // Faults are removed from last to first, so the indexes of the remaining candidates do not change.
     for needless in spared.iter().rev().filter(|spared| spared.breaks == Some(true)) {
         if simulator::causes::slice::is_fault(&needless.step) {
             let candidate = without_step(&reduced, needless.index);
-            match reruns.outcome(&candidate, failure) {
+            match reruns.outcome_of_late_change(&candidate, failure, needless.index, copies) {
                 Some(RerunOutcome::Fails) => reduced = candidate,
                 Some(RerunOutcome::Prevented { .. } | RerunOutcome::Impossible) => continue,
                 None => {}

@@ -4,6 +4,7 @@ pub mod budget;
 pub mod calls;
 pub mod compare;
 pub mod conditions;
+pub mod copies;
 pub mod exceptions;
 pub mod stepper;
 pub mod traffic;

@@ -11,12 +11,12 @@ use crate::base::nodes::{Process, Status};
 use crate::causes::change::later;
 use crate::causes::failing_run::FailingRun;
 use crate::causes::failure::Failure;
+use crate::causes::path::RulesOnPath;
 use crate::causes::prevention::all_steps;
 use crate::causes::purpose::Purpose;
 use crate::causes::replaced_settings::upgraded;
 use crate::causes::rerun::{RerunOutcome, Reruns};
 use crate::causes::search::{CauseSearch, Judge};
-use crate::causes::slice::Slice;
 use crate::causes::trail::Trail;
 use crate::history::links::Trouble;
 use crate::history::walk::Origin;
@@ -53,11 +53,9 @@ impl<'a> Fallback<'a> {
     /// rerun, which most damage does not need.
     pub fn search(&self) -> &CauseSearch<'a> {
         self.prepared_search.get_or_init(|| {
-            let deciding = Slice::of(self.run.result(), self.failure, &self.trail).deciding;
-            let rule = deciding.and_then(|line| Some(line.decided?.rule));
             CauseSearch::new(self.run.case, self.names, self.judge, self.reruns.budget)
                 .within(self.reruns.limit)
-                .decided_by(rule)
+                .knowing(RulesOnPath::of(self.run.result(), self.failure, &self.trail))
         })
     }
 

@@ -3,8 +3,11 @@
 //! Such a run ends only with its steps, or at a limit. A change can make a step impossible, or keep its condition
 //! false. The run then continues, and lists the step.
 
-pub mod copies;
+mod continuing;
 
+pub use continuing::PlayedCopies;
+
+use super::copies::RunCopy;
 use super::goals::{self, GoalProgress, JudgedGoal};
 use super::unmet_steps::indexes;
 use super::{RunResult, Runner, Stop};
@@ -15,7 +18,6 @@ use crate::language::grammar::step::{Kind, Step};
 use crate::language::syntax::problem::Problem;
 use crate::language::syntax::source::Path;
 use crate::story::entry::Entry;
-use copies::{Copies, Origin, RunCopy};
 use kafka::ids::NodeId;
 use kafka::time::{Micros, Time};
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,7 +34,7 @@ pub struct Observe<'a> {
     /// If set, the run goes on after its steps until its goals are settled, but not beyond this time.
     pub settles_by: Option<Time>,
     /// The store with the copies of earlier runs, from one of which this run may continue.
-    pub copies: Option<&'a Copies>,
+    pub copies: Option<&'a PlayedCopies>,
     /// Whether the run adds its own copies to that store.
     pub adds_copies: bool,
 }
@@ -40,6 +42,8 @@ pub struct Observe<'a> {
 /// A finished run.
 pub struct Played {
     pub result: RunResult,
+    /// The time of the copy from which the run has continued, or else zero.
+    pub began_at: Time,
     /// The time at which each step began.
     pub step_times: Vec<Time>,
     /// The faults and admin commands, if the run has recorded its timeline.
@@ -73,8 +77,8 @@ pub(super) struct Before {
 
 /// What a run has noted so far.
 #[derive(Clone, Default)]
-pub(super) struct Notes {
-    pub step_times: Vec<Time>,
+pub struct Notes {
+    step_times: Vec<Time>,
     actions: Vec<Action>,
     impossible: BTreeMap<String, String>,
     /// Empty until the steps that prepare the cluster have run.
@@ -89,7 +93,7 @@ pub(super) struct Playing {
     is_settling: bool,
     /// If the run makes copies, the times at which the store has one already.
     copied: Option<Vec<Time>>,
-    copies: Vec<RunCopy>,
+    copies: Vec<RunCopy<Notes>>,
 }
 
 /// Runs a scenario in its default release.
@@ -97,15 +101,15 @@ pub(super) struct Playing {
 /// # Errors
 /// If the cluster does not start, or the run reaches a limit.
 pub fn play<'a>(ready: &'a ValidScenario, seed: u64, observe: Observe<'a>) -> Result<Played, Problem> {
-    let origin = Origin::of(ready, seed, &observe);
-    let known = observe.copies.map(|copies| copies.on_the_way(&origin)).unwrap_or_default();
+    let stored = observe.copies.map(|store| (store, continuing::origin(ready, seed, &observe)));
+    let known = stored.as_ref().map(|(store, origin)| store.on_the_way(origin)).unwrap_or_default();
+    let times = Vec::from_iter(known.iter().map(|copy| copy.fork.world.now()));
     // A copy lacks the messages of the window.
-    let is_early =
-        |copy: &RunCopy| observe.window.as_ref().is_none_or(|it| it.is_empty() || copy.at() < it.start);
-    let start = known.iter().rfind(|copy| is_early(copy));
+    let is_early = |at: &Time| observe.window.as_ref().is_none_or(|it| it.is_empty() || *at < it.start);
+    let start = times.iter().rposition(is_early).map(|index| &*known[index]);
     host(seed, || {
-        let mut runner = Runner::for_playing(ready, seed, &observe, start.map(|copy| &**copy));
-        runner.playing().copied = observe.adds_copies.then(|| known.iter().map(|copy| copy.at()).collect());
+        let mut runner = Runner::for_playing(ready, seed, &observe, start);
+        runner.playing().copied = observe.adds_copies.then_some(times);
         runner.play_steps(&observe).map_err(|stop| match stop {
             Stop::Bad((_, problem)) => problem,
             Stop::Unmet(unmet) => unmet.instead.into_iter().fold(Problem::new(unmet.what), Problem::help),
@@ -116,7 +120,7 @@ pub fn play<'a>(ready: &'a ValidScenario, seed: u64, observe: Observe<'a>) -> Re
             runner.settle(latest);
         }
         let Playing { notes, copies, .. } = *runner.played.take().expect("the run is played");
-        if let Some(store) = observe.copies {
+        if let Some((store, origin)) = stored {
             store.add(origin, copies);
         }
         let Notes { step_times, actions, impossible, goals } = notes;
@@ -125,7 +129,8 @@ pub fn play<'a>(ready: &'a ValidScenario, seed: u64, observe: Observe<'a>) -> Re
         missed_steps.extend(runner.skipped.iter().flatten().cloned());
         let result = runner.finish(seed, None);
         let goals = goals::judge(goals, &result);
-        Ok(Played { result, step_times, actions, missed_steps, impossible, goals })
+        let began_at = start.map_or(Time::ZERO, |copy| copy.fork.world.now());
+        Ok(Played { result, began_at, step_times, actions, missed_steps, impossible, goals })
     })
 }
 
@@ -134,11 +139,11 @@ impl<'a> Runner<'a> {
         ready: &'a ValidScenario,
         seed: u64,
         observe: &Observe<'_>,
-        start: Option<&RunCopy>,
+        start: Option<&RunCopy<Notes>>,
     ) -> Runner<'a> {
         let era = &ready.eras[0];
         let mut runner = match start {
-            Some(copy) => copy.fork.runner(ready, era),
+            Some(copy) => copy.fork.clone().into_runner(ready, era),
             None => Runner::new(ready, era, seed, observe.window.is_some()),
         };
         runner.tracker = None;
@@ -200,8 +205,8 @@ impl<'a> Runner<'a> {
         let waits =
             later.iter().map(|step| if let Step::RunFor(wait) = step { wait.0 } else { Micros::ZERO });
         let end_of_run = waits.fold(end, |time, wait| time + wait);
-        let from = self.world.now().max(Time(end_of_run.0.saturating_sub(copies::COPIED_END.0)));
-        let times = (from.0 / copies::INTERVAL.0 + 1..).map(|count| Time(count * copies::INTERVAL.0));
+        let from = self.world.now().max(Time(end_of_run.0.saturating_sub(continuing::COPIED_END.0)));
+        let times = (from.0 / continuing::INTERVAL.0 + 1..).map(|count| Time(count * continuing::INTERVAL.0));
         for at in times.take_while(|at| *at < end).filter(|at| !copied.contains(at)) {
             self.advance(at, path, &|_| false)?;
             let fork = self.fork().without_its_wait();
