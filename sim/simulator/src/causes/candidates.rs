@@ -36,7 +36,8 @@ use std::cmp::Reverse;
 /// reruns.
 const MOST_TESTED: usize = 3;
 
-/// So many changes of a release are first undone together. If the failure does not come back then, none is undone alone.
+/// The number of a release's changes that are first undone together. If the failure does not come back then, none of
+/// them is undone alone.
 const UNDONE_TOGETHER: usize = 6;
 
 impl CauseSearch<'_> {
@@ -394,16 +395,22 @@ impl CauseSearch<'_> {
         let fixed = fix.applied_to(self.base).expect("the fix has already been applied to this test case");
         let mut of_release = changes.to_vec();
         of_release.retain(|change| values.contains(&(change.rule, change.to)));
-        let fails_without = |changes: &[Change]| {
+        let without = |changes: &[Change]| {
             let undone = changes.iter().map(|change| (change.rule.to_owned(), change.from.to_owned()));
-            self.fails(&fixed.with(&Vec::from_iter(undone)), None)
+            fixed.with(&Vec::from_iter(undone))
         };
-        let mut rules = Vec::new();
-        for group in
-            of_release.chunks(UNDONE_TOGETHER).filter(|group| group.len() == 1 || fails_without(group))
-        {
-            rules.extend(group.iter().filter(|change| fails_without(std::slice::from_ref(change))).cloned());
-        }
+        let may_decide = |group: &&[Change]| {
+            let case = without(group);
+            group.len() == 1 || case.ready().is_err() || self.fails(&case, None)
+        };
+        let decides = |change: &&Change| self.fails(&without(std::slice::from_ref(change)), None);
+        let rules = of_release
+            .chunks(UNDONE_TOGETHER)
+            .filter(may_decide)
+            .flatten()
+            .filter(decides)
+            .cloned()
+            .collect();
         let with_rules = FixingChanges { rules, ..fix.clone() };
         // Cache the test results of `fix` for `with_rules` too, because their reruns would be identical. Both fixes
         // upgrade to the same Kafka release. `with_rules` only adds the names of the behaviour changes that prevent the

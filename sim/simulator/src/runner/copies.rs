@@ -96,7 +96,7 @@ impl Copies {
         is_early: &dyn Fn(&Fork) -> bool,
     ) -> Option<Arc<RunCopy<()>>> {
         let mut candidates = Vec::from_iter(self.entries().iter().cloned());
-        // Comparing steps takes most of the time, so it is done for as few copies as possible.
+        // The latest copies come first, so that the steps of the earlier ones need not be compared.
         candidates.sort_by_key(|(_, copy)| (copy.fork.world.events(), copy.fork.step));
         let (_, copy) = candidates
             .into_iter()

@@ -17,6 +17,8 @@ use super::traffic::Traffic;
 use super::watch::{Watch, asks_for_metrics, asks_for_quiet, asks_for_reads};
 use super::{Runner, Stop, Triggers, any_condition};
 use crate::base::facts::MessageRuleId;
+use crate::language::check::internal_topics::Uses;
+use crate::language::check::names::Names;
 use crate::language::check::validate::ValidScenario;
 use crate::language::grammar::file::Scenario;
 use crate::language::grammar::step::Step;
@@ -26,6 +28,7 @@ use crate::language::syntax::source::Path;
 use crate::simulation::World;
 use kafka::collections::SortedMap;
 use kafka::command::OperatorError;
+use kafka::coordinator::is_internal;
 use kafka::era::Era;
 use kafka::ids::NodeId;
 use kafka::messages::list_partition_reassignments::OngoingReassignment;
@@ -87,7 +90,7 @@ impl Fork {
     /// Returns whether the scenario `other` can be resumed from this snapshot, which was taken in a run of the scenario
     /// `of`. The caller must use the same seed and Kafka release as that run. In addition:
     ///
-    /// - Both scenarios must have the same cluster, nodes and simulation options, and the same steps up to the snapshot.
+    /// - Both scenarios must have the same cluster, start and options, and the same steps up to the snapshot.
     /// - Both or neither must have a condition on an idle cluster (`quiet`), on consumed records or the result of a
     ///   transactional call, and on metrics. A run tracks the state for those only if its scenario uses them.
     pub fn is_valid_for(&self, of: &ValidScenario, other: &ValidScenario) -> bool {
@@ -102,8 +105,7 @@ impl Fork {
             && a.cluster == b.cluster
             && (&a.rules, &a.also_check, a.event_order, a.phases)
                 == (&b.rules, &b.also_check, b.event_order, b.phases)
-            && (&of.names.brokers, &of.names.clients, &of.names.added_nodes)
-                == (&other.names.brokers, &other.names.clients, &other.names.added_nodes)
+            && start_alike(&of.names, &other.names)
             && watched(a) == watched(b)
     }
 
@@ -150,6 +152,16 @@ impl Fork {
             ..Runner::of_world(ready, era, self.world, operator)
         }
     }
+}
+
+/// Returns whether two scenarios start with the same nodes and internal topics. Any step can add one of those.
+fn start_alike(one: &Names, other: &Names) -> bool {
+    fn internal_topics(names: &Names) -> impl Iterator<Item = &String> {
+        names.undeclared_topics.keys().filter(|topic| is_internal(topic))
+    }
+    (&one.brokers, &one.clients, &one.added_nodes) == (&other.brokers, &other.clients, &other.added_nodes)
+        && Uses::at_start(one) == Uses::at_start(other)
+        && internal_topics(one).eq(internal_topics(other))
 }
 
 impl<'a> Runner<'a> {

@@ -258,7 +258,7 @@ fn a_run_that_continues_from_a_copy_equals_one_from_the_start() {
         ("3s, cut broker-0 broker-1, resume broker-2, 30s", 8, 0),
         ("3s, cut broker-0 broker-1, resume broker-2, 24s, kill broker-0, 30s", 32, 30),
         ("3s, cut broker-0 broker-1, resume broker-2, 17s, kill consumer-1, 30s", 25, 20),
-        ("3s, cut broker-0 broker-1, resume broker-2, 15987ms, kill broker-1, 30s", 31, 20),
+        ("3s, cut broker-0 broker-1, resume broker-2, 15986733us, kill broker-1, 30s", 31, 20),
     ] {
         let (continued, began_at) = recorded(words, from_seconds, Some(&copies));
         assert_eq!(began_at, Time(copied_seconds * 1_000_000), "after {words}");

@@ -146,8 +146,10 @@ impl<'a, C: Executor> Bench<'a, C> {
         // A simplified scenario must still fail with every Kafka behaviour change in `before`. Remove the changes that
         // make even the original scenario pass, or the shrinker would reject every simplification. These changes have
         // already been ruled out as the cause.
-        let preventing = Vec::from_iter(preventing(&before, &case, &failure, Case::budget(events)).cloned());
-        before.retain(|change| !preventing.contains(change));
+        // Each is tried alone, because a group that still fails could hide one that a candidate's groups then show.
+        before.retain(|change| {
+            case.with(&[change.as_override()]).fails(&failure, Case::budget(events)) != Some(false)
+        });
         let mut plan = case.plan.clone();
         // A test case is a scenario plus a release, a seed and overrides of release-dependent Kafka behaviours
         // (`case.rules`). Copy the overrides into the scenario, so that the shrunk scenario also fails when it is run

@@ -25,7 +25,8 @@ pub(super) fn preventing<'a>(
     suspects.flatten().filter(move |change| fails(std::slice::from_ref(change)) == Some(false))
 }
 
-/// Divides changes into groups. Two changes of one rule are in different groups, because the later would hide the other.
+/// Divides changes into groups. Two changes of one rule are in different groups, because the later one would hide the
+/// other.
 fn groups(changes: &[Change]) -> Vec<&[Change]> {
     let mut groups = Vec::new();
     let mut start = 0;

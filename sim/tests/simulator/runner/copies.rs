@@ -1,5 +1,6 @@
 //! Tests of `simulator::runner::Copies`.
 
+use kafka::era::Era;
 use simulator::causes::case::{Case, era_of};
 use simulator::runner::{Continuing, Copies, Going, Gone, Keep, RunResult, go};
 use simulator::trials::trial::Question;
@@ -33,7 +34,7 @@ fn a_run_without_a_late_step_continues_from_a_copy() {
     for release in ["2.8", "3.9"] {
         let (case, copies) = (generated(release, 1), Copies::default());
         run(&case, Some(Continuing::nowhere(&copies)), Keep::Steps, false).unwrap();
-        let saved = (0..case.plan.steps.len()).step_by(25).filter_map(|index| {
+        let saved = (0..case.plan.steps.len()).step_by(case.plan.steps.len() / 8).filter_map(|index| {
             let mut changed = case.clone();
             changed.plan.steps.remove(index);
             saved_events(&changed, &copies, false)
@@ -65,4 +66,17 @@ fn an_early_end_is_not_taken_for_the_whole_wait_or_the_reverse() {
         }
         assert!(saved_events(&case, &copies, !first_ends_early) > Some(0));
     }
+}
+
+#[test]
+fn a_run_whose_later_step_needs_an_internal_topic_finds_no_copy_without_it() {
+    let text = r#"{ "title": "t", "verdicts": { "4.4": "holds" },
+        "cluster": { "brokers": 3, "topics": { "orders": {} }, "clients": { "consumer-1": { "group.id": "work" } } },
+        "steps": [{ "run_for": "1s" }, { "share_subscribe": { "by": "consumer-1", "to": "orders" } },
+            { "run_for": "5s" }] }"#;
+    let case = Case::of(&serde_json::from_str(text).unwrap(), &Era::parse("4.4").unwrap(), 0);
+    let (mut without, copies) = (case.clone(), Copies::default());
+    without.plan.steps.remove(1);
+    run(&without, Some(Continuing::nowhere(&copies)), Keep::Steps, false).unwrap();
+    assert_eq!(saved_events(&case, &copies, false), Some(0));
 }

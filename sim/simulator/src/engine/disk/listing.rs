@@ -39,7 +39,7 @@ impl SimDisk {
         Some(self.slots[slot as usize].file.read(position, length))
     }
 
-    /// Returns a value that changes when a process creates, deletes or renames a file. Listing the files takes far longer.
+    /// Returns a value that changes when a process creates, deletes or renames a file.
     pub(crate) fn version_of_names(&self) -> (u64, u64) {
         (self.tree.operations(), self.files())
     }

@@ -50,7 +50,7 @@ fn any_client_has(names: &Names, setting: &str) -> bool {
 }
 
 /// The features with an internal topic that clients use.
-#[derive(Copy, Clone)]
+#[derive(Copy, Clone, PartialEq, Eq)]
 pub(crate) struct Uses {
     pub groups: bool,
     pub transactions: bool,
