@@ -242,6 +242,8 @@ export class Playground {
       );
       this.micros = Math.min(timeOf(picture), run.ends);
       this.seen = this.micros;
+      // The pace was that of the former run, and the next drawing sets it again.
+      this.drawn.speedUp = Math.min(1, this.drawn.speedUp);
       this.board.diagram.packets.clear();
       this.judge?.onChange(hasSamePast);
     }
