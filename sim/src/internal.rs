@@ -3,6 +3,8 @@
 
 #![allow(missing_docs, reason = "each item is documented where it is defined")]
 
+#[cfg(feature = "stories")]
+pub use crate::cli::main_with;
 pub use crate::commands::playground::answer;
 #[cfg(feature = "cli")]
 pub use with_cli::*;

@@ -50,6 +50,9 @@ mod aiming;
 #[cfg(not(target_family = "wasm"))]
 mod test_link;
 
+#[cfg(feature = "stories")]
+mod access;
+
 #[cfg(feature = "cli")]
 mod host;
 
@@ -59,7 +62,7 @@ mod gateway;
 #[cfg(feature = "cli")]
 mod harness;
 
-#[cfg(feature = "cli")]
+#[cfg(feature = "stories")]
 mod cli;
 
 #[cfg(not(target_family = "wasm"))]

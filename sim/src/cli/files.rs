@@ -1,6 +1,5 @@
 //! Finds and reads the files that the arguments of a command name.
 
-use super::new::SCHEMA;
 use crate::input::parse;
 use kafka::era::Era;
 use simulator::language::builtin;
@@ -9,6 +8,10 @@ use simulator::language::check::given::Given;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::syntax::problem::Problem;
 use std::path::{Path, PathBuf};
+
+/// The file name of the JSON Schema for scenario files. A scenario file refers to the schema by a relative path, so
+/// that editors can load it without network access.
+pub const SCHEMA: &str = "scenario.schema.json";
 
 /// Reads and validates all files, including those in directories.
 pub fn read_all(

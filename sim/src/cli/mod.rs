@@ -11,67 +11,106 @@
 //! This part only reads options and prints. The work of each command is in a lower part.
 
 mod args;
-mod compare;
-mod confirm;
 mod course;
-mod disk;
 mod disks;
-mod eras;
-mod explore;
-mod failing;
 mod files;
-mod follow;
-mod help;
 mod identity;
-mod init;
-mod interrupt;
 pub(crate) mod log;
-mod museum;
 mod name;
-mod new;
-mod one_run;
 mod options;
 mod out;
 mod outcome;
 mod overview;
 mod panics;
-mod perf;
 mod play;
-mod replay;
-mod replay_line;
-mod report;
-mod reproduce;
 mod run;
-mod security;
-mod serve;
-mod served;
-mod session;
-mod shrink;
-mod sum;
-mod sweep;
 mod tasks;
+
+#[cfg(feature = "cli")]
+mod compare;
+#[cfg(feature = "cli")]
+mod confirm;
+#[cfg(feature = "cli")]
+mod disk;
+#[cfg(feature = "cli")]
+mod eras;
+#[cfg(feature = "cli")]
+mod explore;
+#[cfg(feature = "cli")]
+mod failing;
+#[cfg(feature = "cli")]
+mod follow;
+#[cfg(feature = "cli")]
+mod further;
+#[cfg(feature = "cli")]
+mod help;
+#[cfg(feature = "cli")]
+mod init;
+#[cfg(feature = "cli")]
+mod interrupt;
+#[cfg(feature = "cli")]
+mod museum;
+#[cfg(feature = "cli")]
+mod new;
+#[cfg(feature = "cli")]
+mod one_run;
+#[cfg(feature = "cli")]
+mod perf;
+#[cfg(feature = "cli")]
+mod replay;
+#[cfg(feature = "cli")]
+mod replay_line;
+#[cfg(feature = "cli")]
+mod report;
+#[cfg(feature = "cli")]
+mod reproduce;
+#[cfg(feature = "cli")]
+mod security;
+#[cfg(feature = "cli")]
+mod serve;
+#[cfg(feature = "cli")]
+mod served;
+#[cfg(feature = "cli")]
+mod session;
+#[cfg(feature = "cli")]
+mod shrink;
+#[cfg(feature = "cli")]
+mod sum;
+#[cfg(feature = "cli")]
+mod sweep;
+#[cfg(feature = "cli")]
 pub(crate) mod test;
+#[cfg(feature = "cli")]
 mod view;
+#[cfg(feature = "cli")]
 mod why;
 
 use crate::cli::outcome::CommandOutcome;
 use args::{Arguments, Command};
+use clap::FromArgMatches;
 use clap::error::{ContextKind, ContextValue};
-use clap::{CommandFactory, FromArgMatches};
 use out::Out;
 use simulator::base::layout::fit_into;
 use simulator::language::syntax::problem::Problem;
 use simulator::story::Zoom;
+use std::ffi::OsString;
 use std::io::IsTerminal;
 use std::process::ExitCode;
 
-/// Runs the command.
+/// Runs the command with the arguments of the process.
 pub fn main() -> ExitCode {
-    panics::exit_on_panic();
     name::remember();
-    let parsed =
-        overview::parser().try_get_matches().and_then(|matches| Arguments::from_arg_matches(&matches));
+    main_with(std::env::args_os().collect())
+}
+
+/// Runs a command line, whose first word is the name of the program.
+pub fn main_with(words: Vec<OsString>) -> ExitCode {
+    panics::exit_on_panic();
+    let parsed = overview::parser()
+        .try_get_matches_from(words)
+        .and_then(|matches| Arguments::from_arg_matches(&matches));
     let arguments = parsed.unwrap_or_else(|error| {
+        #[cfg(feature = "cli")]
         test::on_invalid_arguments(&error);
         without_secrets(error).exit()
     });
@@ -88,43 +127,11 @@ pub fn main() -> ExitCode {
     }
     max_zoom(&arguments.command).set_as_closest();
     let outcome = match &arguments.command {
-        Command::Run(run) => run::run(run, &mut out),
-        Command::Serve(serve) => serve::serve(serve, &mut out),
-        Command::Test(test) => test::test(test, &mut out),
-        Command::Init(init) => init::init(init, &mut out),
-        Command::Eras(eras) => eras::eras(eras, &mut out),
-        Command::Compare(compare) => compare::compare(compare, &mut out),
-        Command::Confirm(confirm) => confirm::confirm(confirm, &mut out),
-        Command::Explore(explore) => explore::explore(explore, &mut out),
-        Command::Sum(sum) => sum::sum(sum, &mut out),
-        Command::Museum(arguments) => museum::museum(arguments, &mut out),
-        Command::Replay(replay) => replay::replay(replay, &mut out),
-        Command::Shrink(shrink) => shrink::shrink(shrink, &mut out),
-        Command::Sweep(sweep) => sweep::sweep(sweep, &mut out),
-        Command::Play(play) => play::play(play, &mut out),
-        Command::View(view) => view::view(view, &mut out),
-        Command::Why(why) => why::why(why, &mut out),
-        Command::Disk(disk) => disk::disk(disk, &mut out),
-        Command::Follow(follow) => follow::follow(follow, &mut out),
-        Command::Report(arguments) => report::report(arguments, &mut out),
-        Command::Perf(perf) => perf::perf(perf, &mut out),
-        Command::Schema { system } => {
-            out.text(&if *system {
-                crate::harness::system_file::schema()
-            } else {
-                crate::input::schema::schema()
-            });
-            Ok(CommandOutcome::AsExpected)
-        }
         Command::Course(course) => course::course(course, &mut out),
-        Command::Help(help) => help::help(help, overview::parser(), &mut out),
-        Command::New(new) => new::new(new, &mut out),
-        Command::Completions { shell } => {
-            let mut script = Vec::new();
-            clap_complete::generate(*shell, &mut Arguments::command(), name::typed(), &mut script);
-            out.raw(&String::from_utf8_lossy(&script));
-            Ok(CommandOutcome::AsExpected)
-        }
+        Command::Run(run) => run::run(run, &mut out),
+        Command::Play(play) => play::play(play, &mut out),
+        #[cfg(feature = "cli")]
+        Command::Further(command) => command.execute(overview::parser, &mut out),
     };
     let outcome =
         outcome.and_then(|outcome| out.lost().or_else(|| out.why_not_judged()).map_or(Ok(outcome), Err));
@@ -153,7 +160,8 @@ fn without_secrets(mut error: clap::Error) -> clap::Error {
 fn max_zoom(command: &Command) -> Zoom {
     match command {
         Command::Run(run) => run.zoom.and_then(|level| level.zoom()).unwrap_or(Zoom::Story),
-        Command::Replay(replay) => replay.zoom,
+        #[cfg(feature = "cli")]
+        Command::Further(further::Command::Replay(replay)) => replay.zoom,
         _ => Zoom::Story,
     }
 }

@@ -1,5 +1,6 @@
 //! `trial new`: writes a scenario file from a template, and the JSON Schema for editors if it does not exist yet.
 
+use super::files::SCHEMA;
 use super::out::Out;
 use super::outcome::CommandOutcome;
 use crate::commands::new::description::Description;
@@ -13,10 +14,6 @@ use simulator::base::layout::{page, wrapped};
 use simulator::language::syntax::problem::Problem;
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
-
-/// The file name of the JSON Schema for scenario files. A scenario file refers to the schema by a relative path, so
-/// that editors can load it without network access.
-pub const SCHEMA: &str = "scenario.schema.json";
 
 /// Create a scenario file with your cluster and a common incident.
 #[derive(Args, Debug)]

@@ -23,7 +23,7 @@ pub mod compare;
 pub mod follow;
 #[cfg(feature = "cli")]
 pub mod inspect;
-#[cfg(feature = "cli")]
+#[cfg(feature = "stories")]
 pub mod jobs;
 #[cfg(feature = "cli")]
 pub mod museum;
@@ -42,10 +42,10 @@ pub mod shrink;
 pub mod subject;
 #[cfg(feature = "cli")]
 pub mod upgrade;
-#[cfg(feature = "cli")]
+#[cfg(feature = "stories")]
 pub mod variants;
 pub mod view;
-#[cfg(feature = "cli")]
+#[cfg(feature = "stories")]
 pub mod what_if;
 #[cfg(feature = "cli")]
 pub mod why;

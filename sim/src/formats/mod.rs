@@ -10,7 +10,7 @@ pub mod host_names;
 pub mod interpolation;
 #[cfg(feature = "cli")]
 pub mod life_cycle;
-#[cfg(feature = "cli")]
+#[cfg(feature = "stories")]
 pub mod numbers;
 #[cfg(feature = "cli")]
 pub mod properties;

@@ -2,11 +2,12 @@
 
 use super::authentication::Security;
 use super::brokers::Brokers;
-use super::control::{Access, Control};
+use super::control::Control;
 use super::hosts::PORT_OF_HOSTS;
 use super::message::{Message, Peer};
 use super::ports::{Addresses, Listen, Ports};
 use super::system_ports::{Relay, Served};
+use crate::access::Access;
 use crate::host::{Clock, ConnectionId, Date, Event, Host, ProcessId, Reach};
 use bytes::Bytes;
 use kafka::ids::BrokerId;

@@ -11,7 +11,7 @@
 //! - [`control`] derives the control of a scenario that shows a flaw.
 //! - [`schema`] is the JSON Schema for editors.
 
-#[cfg(feature = "cli")]
+#[cfg(feature = "stories")]
 pub mod control;
 pub mod edit;
 pub mod mistakes;

@@ -41,7 +41,7 @@ pub fn chapter_names() -> impl Iterator<Item = &'static str> {
 }
 
 /// Returns the lessons of other chapters that introduce the subject of a chapter.
-#[cfg(any(feature = "cli", test))]
+#[cfg(any(feature = "stories", test))]
 pub fn introductions(chapter: &str) -> &'static [&'static str] {
     match chapter {
         "replication" => &["tour/01-replicas", "tour/02-high-watermark", "tour/03-in-sync-replicas"],

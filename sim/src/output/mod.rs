@@ -2,11 +2,11 @@
 //! and generated documentation pages.
 
 mod chapters;
-#[cfg(feature = "cli")]
+#[cfg(feature = "stories")]
 pub mod contrast;
 pub mod course;
 pub mod deciding_rule;
-#[cfg(feature = "cli")]
+#[cfg(feature = "stories")]
 pub mod era_table;
 #[cfg(all(test, feature = "cli"))]
 mod experience_tests;
@@ -14,10 +14,10 @@ pub mod find;
 pub mod grouping;
 pub mod matrix;
 pub mod matrix_data;
-#[cfg(feature = "cli")]
+#[cfg(feature = "stories")]
 pub mod outline_text;
 mod questions;
-#[cfg(feature = "cli")]
+#[cfg(feature = "stories")]
 pub mod range;
 #[cfg(feature = "cli")]
 pub mod reference;
@@ -27,6 +27,6 @@ mod setup;
 mod summary_tests;
 #[cfg(feature = "cli")]
 pub mod sweep;
-#[cfg(feature = "cli")]
+#[cfg(feature = "stories")]
 pub mod tally;
 pub mod waits;

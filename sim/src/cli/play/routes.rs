@@ -1,8 +1,8 @@
 //! Answers one HTTP request of the playground's pages.
 
 use super::work::{Lines, Workers};
+use crate::access::Access;
 use crate::commands::playground::files;
-use crate::gateway::control::Access;
 use crate::input::secrets::without_secrets;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Either, Full, Limited};

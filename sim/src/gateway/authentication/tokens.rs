@@ -2,7 +2,7 @@
 //! JSON Web Tokens of `OAuthBearerUnsecuredValidatorCallbackHandler`.
 
 use super::users::{LONGEST_NAME, Users};
-use crate::gateway::control::is_equal_in_constant_time;
+use crate::access::is_equal_in_constant_time;
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
 use kafka::messages::sasl_authenticate::Claim;
 use kafka::time::Timestamp;

@@ -1,8 +1,8 @@
 //! The connections of the control API, with their limits and timeouts.
 
-use super::access::Access;
 use super::call::{Call, Caller};
 use super::routes::{Api, REQUEST_TIMEOUT};
+use crate::access::Access;
 use crate::gateway::http::{Alarm, HttpConnection};
 use crate::host::{Clock, ConnectionId, Host};
 use bytes::Bytes;

@@ -1,7 +1,7 @@
 //! The routes of the control API: from an HTTP request to a call.
 
-use super::access::Access;
 use super::call::{Answer, Call, Caller, Query};
+use crate::access::Access;
 use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::header::{ALLOW, HeaderValue};

@@ -554,7 +554,8 @@ fn the_cargo_commands_of_the_readme_exist() {
     for line in scripts.iter().flat_map(|script| script.code.lines()) {
         let command = line.split_once('#').map_or(line, |(command, _comment)| command).trim();
         if let Some(arguments) = command.strip_prefix("cargo trial ") {
-            assert!(pages::read(".cargo/config.toml").contains("\ntrial = \"run --profile quick --\"\n"));
+            let alias = "\ntrial = \"run --profile quick --package trial-stories --\"\n";
+            assert!(pages::read(".cargo/config.toml").contains(alias));
             assert!(pages::read("Cargo.toml").contains("\n[profile.quick]\n"));
             let story = output_of(&format!("trial {arguments}"), pages::root());
             assert!(story.contains("\nverdict: "), "`{command}` prints no story:\n{story}");

@@ -82,7 +82,7 @@ const COMMAND_LAYERS: &[&[&str]] = &[
     &["migration"],
     &["input"],
     &["output"],
-    &["host"],
+    &["access", "host"],
     &["commands"],
     &["aiming", "test_link"],
     &["gateway"],

@@ -27,6 +27,7 @@ fn sources() -> Vec<(String, String)> {
         "sim/benches",
         "sim/simulator/src",
         "sim/src",
+        "sim/stories",
         "sim/supervisor",
         "sim/tests",
     ]

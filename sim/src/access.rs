@@ -57,7 +57,7 @@ impl Access {
     }
 }
 
-pub(in crate::gateway) fn is_equal_in_constant_time(one: &str, other: &str) -> bool {
+pub(crate) fn is_equal_in_constant_time(one: &str, other: &str) -> bool {
     one.len() == other.len() && one.bytes().zip(other.bytes()).fold(0, |bits, (a, b)| bits | (a ^ b)) == 0
 }
 
