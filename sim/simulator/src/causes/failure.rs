@@ -19,16 +19,17 @@ use crate::history::accounts::audit::AuditedRecord;
 use crate::history::unmet_steps::{StepProblem, UnmetStep};
 use crate::language::check::challenge::is_liveness;
 use crate::language::grammar::file::DeclaredLoss;
+use crate::language::limits::RUN_TIME;
 use crate::language::syntax::problem::Problem;
 use crate::runner::{Budget, RunResult};
 use kafka::collections::SharedSort;
 use kafka::log::partition_log::BatchInfo;
-use kafka::time::Micros;
 use std::fmt;
 use std::sync::Arc;
 
 /// The limits for one test run. A run whose cluster is still busy when it reaches these limits counts as never ending.
-pub const BUDGET: Budget = Budget { events: 400_000, time: Micros(900_000_000), bytes: Budget::MEMORY };
+/// Each wait of a plan ends by itself, so its virtual time has only the limit of every run.
+pub const BUDGET: Budget = Budget { events: 400_000, time: RUN_TIME, bytes: Budget::MEMORY };
 
 /// The name of the failure that is reported when a test run reaches its limit on events, time or memory.
 pub const NEVER_ENDS: &str = "never-ends";

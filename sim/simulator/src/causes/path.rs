@@ -8,7 +8,7 @@ use super::trail::Trail;
 use crate::runner::RunResult;
 
 /// The names of the rules on the path of a failure.
-#[derive(Default)]
+#[derive(Default, Debug)]
 pub struct RulesOnPath {
     /// The rule that has decided the event in which the failure came about, if the story names one.
     pub(super) deciding: Option<&'static str>,

@@ -121,8 +121,8 @@ impl<'a> CauseSearch<'a> {
     pub(super) fn of_trial(base: &'a Case, left: &'a [&'static str], judge: Judge<'a>) -> CauseSearch<'a> {
         let search = CauseSearch::prepare(base, left, judge, BUDGET, !cleans_up(&base.plan));
         // A failure that appears only after the cluster has recovered needs whole reruns.
-        let is_late =
-            search.ends_early && search.violation.is_none() && PROPERTIES.iter().any(|it| it.name == left[0]);
+        let needs_end = left[0] == NEVER_ENDS || PROPERTIES.iter().any(|it| it.name == left[0]);
+        let is_late = search.ends_early && search.violation.is_none() && needs_end;
         let search = if is_late { CauseSearch::new(base, left, judge, BUDGET) } else { search };
         CauseSearch { trusts_recognition: true, ..search }
     }
@@ -142,7 +142,9 @@ impl<'a> CauseSearch<'a> {
         self.rules_on_path.get_or_init(|| {
             let is_before = &mut |world: &World| self.failed_at.is_none_or(|at| world.now() <= at);
             let gone = self.rerun(self.base, Going { record: true, ..Going::default() }, is_before);
-            gone.map(|gone| RulesOnPath::in_run(&gone.result, self.left[0])).unwrap_or_default()
+            let rules = gone.map(|gone| RulesOnPath::in_run(&gone.result, self.left[0])).unwrap_or_default();
+            tracing::debug!("{}: {rules:?}", self.left[0]);
+            rules
         })
     }
 
@@ -348,6 +350,7 @@ impl<'a> CauseSearch<'a> {
         // Most reruns with a rule only exclude that rule. A flaw is mostly tried because the run shows it.
         let keep = if fix.known.is_empty() { Keep::Nothing } else { Keep::Spaced };
         let holds = fix.applied_to(self.base).is_some_and(|case| self.is_gone(&case, keep));
+        tracing::debug!(holds, "{} with {fix}", self.left[0]);
         self.tried.borrow_mut().push((fix.clone(), holds));
         holds
     }

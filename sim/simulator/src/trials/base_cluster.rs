@@ -12,7 +12,7 @@
 use super::draw::Draws;
 use super::profile::Profile;
 use super::shape::{CONSUMER, Shape, broker, is_internal, millis};
-use super::{consumer_protocol, log_life, quorum, settings};
+use super::{consumer_protocol, heal, log_life, quorum, settings};
 use crate::language::check::given::{self, Given};
 use crate::language::check::names::{ClientKind, Names};
 use crate::language::check::validate::ValidScenario;
@@ -83,8 +83,8 @@ const WAITS: [(ConfigKind, &[&str]); 2] = [
 /// every generated scenario is long enough for this timeout to expire.
 const GENERATED_WAIT: u64 = 25_000;
 
-/// The maximum time that is added to the end of a generated scenario to let long client timeouts expire. A longer wait
-/// could exceed the limit of 15 simulated minutes for a run.
+/// The maximum time that is added to the end of a generated scenario to let long client timeouts expire. Many clients
+/// have timeouts that never do.
 const MAX_FINAL_WAIT: Micros = Micros::from_millis(500_000);
 
 impl Own {
@@ -288,6 +288,13 @@ impl BaseCluster {
                      the generated scenarios include a power loss"
                     .to_owned(),
             );
+        }
+        if shapes.iter().any(heal::needs_longer_wait) {
+            notes.push(format!(
+                "with the timeouts of these brokers, a recovery can take longer than the {} that a trial waits, so \
+                 the liveness properties are not judged",
+                Span(heal::LONGEST_WAIT)
+            ));
         }
         if shapes.iter().all(|shape| shape.producers.iter().all(|(_, waits)| !waits)) {
             notes.push(

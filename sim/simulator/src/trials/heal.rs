@@ -29,6 +29,9 @@ pub const LIVENESS: [&str; 6] = [
     "consumers-arrive",
 ];
 
+/// The longest wait of a plan. An idle cluster has events too, so a much longer one would reach the limit on events.
+pub const LONGEST_WAIT: Micros = Micros::from_millis(30 * 60_000);
+
 /// Returns the liveness properties that are checked at the end of a generated scenario for this cluster.
 pub fn liveness(shape: &Shape) -> Vec<String> {
     let of_groups = groups::LIVENESS.iter().filter(|_| !shape.members.is_empty());
@@ -79,6 +82,25 @@ pub fn final_steps(draws: &Draws, cluster: &Cluster, shape: &Shape, steps: &[Ste
     let of_kafka = recovery_time(shape, has(|step| matches!(step, Step::Drop(_))));
     last.push(Step::RunFor(Span(network::aftermath(cluster, steps.iter(), elapsed) + of_kafka)));
     last
+}
+
+/// Returns whether the timeouts of a cluster allow a recovery that takes longer than [`LONGEST_WAIT`].
+pub fn needs_longer_wait(shape: &Shape) -> bool {
+    recovery_time(shape, true) > LONGEST_WAIT
+}
+
+/// Shortens each wait to [`LONGEST_WAIT`]. Returns whether any was longer, because of a timeout of the user's cluster.
+pub fn shorten_waits(steps: &mut [Step]) -> bool {
+    let mut has_shortened = false;
+    for step in steps {
+        if let Step::RunFor(Span(wait)) = step
+            && *wait > LONGEST_WAIT
+        {
+            *wait = LONGEST_WAIT;
+            has_shortened = true;
+        }
+    }
+    has_shortened
 }
 
 /// Returns the step that waits until the outages of DNS in `steps` have ended, and no process remembers them. No step

@@ -28,6 +28,7 @@ use super::{
     controllers, episodes, extras, final_checks, heal, log_life, network, overload, own_applications, quorum,
     share, transactions, transforms,
 };
+use crate::language::check::challenge::is_liveness;
 use crate::language::grammar::cluster::Cluster;
 use crate::language::grammar::file::{EventOrder, Scenario, Verdict};
 use crate::language::grammar::fingerprint;
@@ -97,6 +98,10 @@ pub fn generate(question: &Question, seed: u64) -> (GeneratedPlan, Shape) {
     // The last of these steps is the wait for recovery.
     last.splice(last.len() - 1..last.len() - 1, cleanup);
     steps.extend(repairs.into_iter().chain(last).chain(base.rest(&cluster, era)));
+    // A cluster cannot be expected to recover before its timeouts have passed.
+    if heal::shorten_waits(&mut steps[heals_at..]) {
+        also_check.retain(|name| !is_liveness(name));
+    }
     heals_at += own.map_or(0, |own| own_applications::start(own, window, &mut steps));
     // The title is part of the hash in replay lines and corpora.
     let title = format!("Drawn: {era}, {profile}, seed {seed}");

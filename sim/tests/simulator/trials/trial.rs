@@ -34,6 +34,19 @@ fn a_busy_trial_is_rerun_with_a_larger_budget() {
 }
 
 #[test]
+fn a_long_timeout_makes_no_trial_endless() {
+    for (lag, judges_liveness) in [("480000", true), ("86400000", false)] {
+        let set = vec![("replica.lag.time.max.ms".to_owned(), lag.to_owned())];
+        let question = Question::read("2.8", &[], "elections", &[]).unwrap();
+        let question = question.on(BaseCluster { cluster: None, set }).unwrap();
+        assert_eq!(question.trial(1).fails_by, [""; 0], "{lag}");
+        let checked = question.plan(1).0.scenario.also_check;
+        assert_eq!(checked.iter().any(|name| name == "leader-arrives"), judges_liveness, "{lag}");
+        assert_eq!(question.notes().is_empty(), judges_liveness, "{lag}");
+    }
+}
+
+#[test]
 fn a_search_shortens_trials_that_pass_and_no_others() {
     let question = Question::read("2.8.0", &[], "everything", &[]).unwrap();
     let (mut failing, mut whole_events, mut searched_events) = (0, 0, 0);

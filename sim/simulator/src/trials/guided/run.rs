@@ -313,8 +313,6 @@ impl<'a> Run<'a> {
         let cluster = &self.root.validated.scenario().cluster;
         let aftermath = network::aftermath(cluster, chosen, self.now().since(Time::ZERO));
         let end = self.now() + length + aftermath + if has_dropped { REQUEST_TIMEOUT } else { Micros::ZERO };
-        // With the long timeouts of a user's cluster, the full wait could reach the limit on virtual time.
-        let end = end.min(Time::ZERO + PATIENCE.time - CHECK_INTERVAL);
         if !self.has_failed() {
             self.start(ending, false);
             // A server that was paused during its shutdown exits only after the ending has resumed it.
