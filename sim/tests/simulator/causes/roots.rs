@@ -3,6 +3,7 @@
 //!
 //! `cargo test` runs a sample of the stories, and `TRIAL_FULL=1` all of them.
 
+use simulator::base::damage::Damage;
 use simulator::causes::case::Case;
 use simulator::causes::executor::Alone;
 use simulator::causes::failing_run::FailingRun;
@@ -43,6 +44,38 @@ fn each_damage_of_a_story_has_a_root() {
     let rootless = Vec::from_iter(all.iter().filter(|(_, has_root)| !has_root).map(|(name, _)| &**name));
     println!("{} damages in {} stories", all.len(), stories.len());
     assert!(all.len() > 2 && rootless.is_empty(), "{}", rootless.join("\n"));
+}
+
+#[test]
+fn a_member_that_polls_too_late_leads_back_to_the_step_that_has_slowed_it() {
+    let text = r#"{
+      "title": "A slow consumer",
+      "cluster": {
+        "brokers": 1,
+        "topics": { "orders": { "partitions": 2, "replication-factor": 1 } },
+        "consumers": {
+          "subscribe": "orders", "group.id": "billing", "commits": "after-work", "enable.auto.commit": false,
+          "auto.offset.reset": "earliest", "max.poll.interval.ms": 5000
+        },
+        "clients": { "producer-1": {}, "consumer-1": {}, "consumer-2": {} }
+      },
+      "steps": [
+        { "records": { "by": "producer-1", "keys": { "count": 100 } } },
+        { "workload": { "by": "producer-1", "to": "orders", "every": "100ms", "for": "20s" } },
+        { "run_for": "10s" },
+        { "process": { "by": "consumer-1", "each": "1s" } },
+        { "run_for": "10s" },
+        { "process": { "by": "consumer-1", "each": "900ms" } },
+        { "run_for": "30s" }
+      ],
+      "verdicts": { "3.9": "holds" }
+    }"#;
+    let scenario = parse(Source::of("slow", text)).unwrap().scenario;
+    let ready = ValidScenario::of((*scenario).clone(), "slow").unwrap();
+    let case = Case::of(ready.scenario(), first_era(&ready), 0);
+    let run = FailingRun::record(&case).unwrap();
+    let trail = Trail::of(run.result(), &Failure::Damage(Damage::ProcessedAgain));
+    assert_eq!(Vec::from_iter(trail.steps().into_iter().map(|(place, _)| place[0])), [3]);
 }
 
 /// Returns each violation of a guided search in a release, and whether a walk from it has a root, or else
