@@ -48,7 +48,7 @@ fn without_attribute(name: &'static str) -> Option<&'static str> {
 /// included only if `has_machines` is set.
 pub fn chart_names(has_machines: bool) -> BTreeSet<&'static str> {
     let mut names =
-        [OF_PRODUCERS, OF_CONSUMERS, &of_brokers(true), &of_controllers(), super::elections::NAMES].concat();
+        [OF_PRODUCERS, OF_CONSUMERS, of_brokers(true), of_controllers(), super::elections::NAMES].concat();
     names.extend(of_machines().filter(|_| has_machines));
     names.iter().flat_map(|name| [Some(*name), without_attribute(name)]).flatten().collect_btree_set()
 }

@@ -36,6 +36,7 @@ use load::of_machines;
 use sampled::Sampled;
 use std::fmt;
 use std::ops::Range;
+use std::sync::LazyLock;
 
 /// Names of a producer's metrics.
 pub const OF_PRODUCERS: &[&str] = &[
@@ -124,33 +125,38 @@ pub const OF_BROKERS: &[&str] = &[
 ];
 
 /// Returns the names of the metrics that a process of this kind has.
-pub fn names_of(process: &Process) -> Vec<&'static str> {
+pub fn names_of(process: &Process) -> &'static [&'static str] {
     match process {
-        Process::Producer(_) => OF_PRODUCERS.to_vec(),
-        Process::Consumer(_) => OF_CONSUMERS.to_vec(),
+        Process::Producer(_) => OF_PRODUCERS,
+        Process::Consumer(_) => OF_CONSUMERS,
         Process::Broker(broker) if broker.as_controller().is_some() => of_combined_nodes(),
-        Process::Broker(broker) if broker.metadata_log().is_some() => of_brokers(true),
-        Process::Broker(_) => of_brokers(false),
+        Process::Broker(broker) => of_brokers(broker.metadata_log().is_some()),
         Process::Controller(_) => of_controllers(),
-        Process::ZooKeeper(_) | Process::Operator(_) | Process::Admin(_) | Process::Custom(_) => Vec::new(),
+        Process::ZooKeeper(_) | Process::Operator(_) | Process::Admin(_) | Process::Custom(_) => &[],
     }
 }
 
 /// Returns the names of a broker's metrics in a KRaft (`has_quorum`) or ZooKeeper cluster.
-pub fn of_brokers(has_quorum: bool) -> Vec<&'static str> {
-    let of_readers = [quorum::OF_READERS, quorum::OF_MEMBERS].concat();
-    OF_BROKERS.iter().copied().chain(of_readers.into_iter().filter(|_| has_quorum)).collect()
+pub fn of_brokers(has_quorum: bool) -> &'static [&'static str] {
+    static WITH_QUORUM: LazyLock<Vec<&str>> =
+        LazyLock::new(|| [OF_BROKERS, quorum::OF_READERS, quorum::OF_MEMBERS].concat());
+    if has_quorum { &WITH_QUORUM } else { OF_BROKERS }
 }
 
 /// Returns the names of the metrics of a node that is both broker and KRaft controller.
-pub fn of_combined_nodes() -> Vec<&'static str> {
-    let of_controller = quorum::OF_CONTROLLERS.iter().copied().filter(|name| !OF_BROKERS.contains(name));
-    of_brokers(true).into_iter().chain(of_controller).collect()
+pub fn of_combined_nodes() -> &'static [&'static str] {
+    static NAMES: LazyLock<Vec<&str>> = LazyLock::new(|| {
+        let of_controller = quorum::OF_CONTROLLERS.iter().filter(|name| !OF_BROKERS.contains(name));
+        of_brokers(true).iter().chain(of_controller).copied().collect()
+    });
+    &NAMES
 }
 
 /// Returns the names of a KRaft controller's metrics.
-pub fn of_controllers() -> Vec<&'static str> {
-    [quorum::OF_CONTROLLERS, quorum::OF_MEMBERS].concat()
+pub fn of_controllers() -> &'static [&'static str] {
+    static NAMES: LazyLock<Vec<&str>> =
+        LazyLock::new(|| [quorum::OF_CONTROLLERS, quorum::OF_MEMBERS].concat());
+    &NAMES
 }
 
 /// The value of a metric, multiplied by 1000, or `None` if there was nothing to measure. `None` is printed as `NaN`,
@@ -527,7 +533,7 @@ impl Metrics {
 
     /// Returns the names of a node's metrics, including the thread and request metrics that `machines` adds.
     pub(crate) fn names(&self, nodes: &Nodes, node: NodeId) -> Vec<&'static str> {
-        let mut names = names_of(&nodes.slot(node).process);
+        let mut names = names_of(&nodes.slot(node).process).to_vec();
         if elections::is_reported_by(nodes.slot(node)) {
             names.extend(elections::NAMES);
         }

@@ -58,16 +58,23 @@ impl Timers {
         let start = pending.iter().zip(&*listed).take_while(is_same).count();
         let end = pending[start..].iter().rev().zip(listed[start..].iter().rev()).take_while(is_same).count();
         let changed = start..pending.len() - end;
-        let mut former =
-            BTreeMap::from_iter(pending[changed.clone()].iter().map(|it| ((it.due, it.timer), (*it, false))));
+        let mut former = Vec::from_iter(pending[changed.clone()].iter().rev().map(|armed| (*armed, false)));
+        // Of equal timers, the last one stands for all.
+        former.sort_by_key(|(armed, _)| (armed.due, armed.timer));
+        former.dedup_by_key(|(armed, _)| (armed.due, armed.timer));
         let current = listed[start..listed.len() - end].iter().map(|(due, timer)| {
-            let timer = TimerId(descriptions.add(timer));
-            match former.get_mut(&(*due, timer)) {
-                Some((armed, is_kept)) => {
+            // Few timers of a node are due at the same time, so the deadline mostly finds the description.
+            let same_due = former.partition_point(|(armed, _)| armed.due < *due);
+            let likely = former.get(same_due).map(|(armed, _)| armed.timer);
+            let known = likely.filter(|id| descriptions.get(id.0) == timer);
+            let timer = known.unwrap_or_else(|| TimerId(descriptions.add(timer)));
+            match former.binary_search_by_key(&(*due, timer), |(armed, _)| (armed.due, armed.timer)) {
+                Ok(index) => {
+                    let (armed, is_kept) = &mut former[index];
                     *is_kept = true;
                     *armed
                 }
-                None => ArmedTimer {
+                Err(_) => ArmedTimer {
                     node,
                     timer,
                     armed_by: event,
@@ -79,7 +86,7 @@ impl Timers {
         });
         pending.splice(changed, current);
         listed.clear();
-        for (gone, _) in former.into_values().filter(|(_, is_kept)| !is_kept) {
+        for (gone, _) in former.into_iter().filter(|(_, is_kept)| !is_kept) {
             if gone.due <= now || now.since(gone.armed_at) >= SHORTEST_KEPT {
                 self.ended.push(event, ArmedTimer { ended_at: now, ..gone });
             }

@@ -51,13 +51,15 @@ impl Claim<WaitIs> for claim::Waited {
 /// and controller metrics.
 fn of_servers(whom: &Role, names: &Names) -> Vec<&'static str> {
     let has_quorum = !names.controllers.is_empty() || !names.combined_brokers.is_empty();
-    let of_brokers = metrics::of_brokers(has_quorum).into_iter().chain(of_machines());
+    let of_brokers = metrics::of_brokers(has_quorum).iter().copied().chain(of_machines());
     let mut known: Vec<&str> = match whom {
-        Role::Node(name) if names.controllers.contains(name) => metrics::of_controllers(),
+        Role::Node(name) if names.controllers.contains(name) => metrics::of_controllers().to_vec(),
         Role::Node(name) if names.combined_brokers.contains(name) => {
-            metrics::of_combined_nodes().into_iter().chain(of_machines()).collect()
+            metrics::of_combined_nodes().iter().copied().chain(of_machines()).collect()
         }
-        Role::Controller if has_quorum => of_brokers.chain(metrics::of_controllers()).collect(),
+        Role::Controller if has_quorum => {
+            of_brokers.chain(metrics::of_controllers().iter().copied()).collect()
+        }
         _ => of_brokers.collect(),
     };
     known.extend(elections::NAMES);
