@@ -165,6 +165,23 @@ pub fn run_watched<'a>(
     run_strict(ready, era, seed, record, |runner| runner.onlooker = Some(onlooker))
 }
 
+/// Runs a scenario as [`run_watched`] does, and records its story without the links. Those take most of the time of
+/// recording, and only the explanations of waits and failures need them.
+///
+/// # Errors
+/// If a scenario step cannot be executed when the run reaches it.
+pub fn run_without_links<'a>(
+    ready: &'a ValidScenario,
+    era: &'a Era,
+    seed: u64,
+    onlooker: Onlooker<'a>,
+) -> Result<RunResult, Box<Aborted>> {
+    run_strict(ready, era, seed, true, |runner| {
+        runner.world.omit_links();
+        runner.onlooker = Some(onlooker);
+    })
+}
+
 /// Runs a scenario, and continues when an `expect` step fails or a `run_until` step times out. Returns `None` if a step
 /// cannot be executed.
 pub fn run_regardless(ready: &ValidScenario, era: &Era, seed: u64) -> Option<RunResult> {

@@ -73,7 +73,7 @@ pub use budget::Budget;
 pub use copies::Copies;
 pub use entry::{
     realise, run, run_kept, run_measured, run_prepared, run_probed, run_regardless, run_regardless_within,
-    run_watched, run_within,
+    run_watched, run_within, run_without_links,
 };
 #[cfg(feature = "cli")]
 pub use entry::{realise_prepared, run_charted};

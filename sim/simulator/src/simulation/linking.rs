@@ -208,6 +208,11 @@ impl World {
         self.linking = Some(linking);
     }
 
+    /// Makes this run record no links, even if it records its story. That does not change the run.
+    pub(crate) fn omit_links(&mut self) {
+        self.linking = None;
+    }
+
     /// Takes the links of a run with the same events.
     pub(crate) fn take_links(&mut self, same: World) {
         assert!(self.hash() == same.hash(), "a run must repeat");

@@ -29,7 +29,7 @@ use simulator::causes::brief::steps_behind;
 use simulator::causes::harm::Record;
 use simulator::language::check::validate::ValidScenario;
 use simulator::language::syntax::problem::{Problem, near};
-use simulator::runner::{RunResult, run_watched};
+use simulator::runner::{RunResult, run_watched, run_without_links};
 use simulator::simulation::World;
 use simulator::story::share_lines;
 use tracker::Tracker;
@@ -67,7 +67,7 @@ pub(crate) fn trace(
     }
     let mut requests = producer::Requests::new(&tracker, &sends, &result.world);
     let mut causes = causes::Causes::new(&tracker.removals);
-    run_watched(ready, era, seed, true, &mut |world: &World| {
+    run_without_links(ready, era, seed, &mut |world: &World| {
         requests.observe(world) | causes.observe(world)
     })?;
     let (mut events, results) = producer::calls(&sends, &result.world);

@@ -139,8 +139,10 @@ impl<'a> Requests<'a> {
     fn read_story(&mut self, world: &World) {
         for entry in world.recorder.entries().iter().rev().take(RECENT) {
             let Entry::Line(line) = entry else { continue };
-            for (index, fact) in line.facts.iter().enumerate().filter(|_| line.until.0 + 1 == world.events())
-            {
+            if line.until.0 + 1 != world.events() {
+                continue;
+            }
+            for (index, fact) in line.facts.iter().enumerate() {
                 let is_number = |field, number| fact.field(field) == Some(&Value::Number(number));
                 let (kind, text) = match (fact.kind, fact.field("error"), fact.field("broker")) {
                     ("Retries", Some(Value::Text(error)), Some(Value::Number(broker)))
@@ -191,18 +193,25 @@ impl<'a> Requests<'a> {
     }
 
     fn on_packet(&mut self, world: &World, id: ConnectionId, packet: &Packet, delayed_by_fault: &str) {
-        let is_produce = match packet {
-            Packet::Request { request, .. } => matches!(**request, Request::Produce(_)),
-            Packet::Response { call, .. } => self.seen.contains_key(&(id, *call)),
+        let is_news = match packet {
+            Packet::Request { call, request, .. } => {
+                matches!(**request, Request::Produce(_)) && !self.seen.contains_key(&(id, *call))
+            }
+            Packet::Response { call, response } => {
+                matches!(**response, Response::Produce(_))
+                    && self.seen.get(&(id, *call)).is_some_and(Option::is_some)
+            }
             _ => false,
         };
-        let mut connections = world.kernel.network.connections.all();
-        let Some(connection) = is_produce.then(|| connections.find(|one| one.id == id)).flatten() else {
+        if !is_news {
+            return;
+        }
+        let Some(connection) = world.kernel.network.connections.all().find(|one| one.id == id) else {
             return;
         };
         let (producer, broker) = (connection.opener, connection.acceptor);
         match packet {
-            Packet::Request { call, request, .. } if !self.seen.contains_key(&(id, *call)) => {
+            Packet::Request { call, request, .. } => {
                 let Request::Produce(produce) = &**request else { return };
                 let found = produce.partitions.iter().find(|(partition, set)| {
                     set.entries().iter().any(|batch| self.has_record(*partition, batch))
