@@ -111,7 +111,7 @@ fn follow_id(session: &Session, id: &str, format: Format, out: &mut Out) -> Resu
         return Err(problem.help("record the session with `--record-id`"));
     };
     let history = ClusterHistory { recording: Some(Box::new(journal.clone())), ..snapshot.history() };
-    let Some(Life { explanation, places }) = Life::of(id, &history) else {
+    let Some(Life { explanation, places }) = Life::of(id, &history, &snapshot.result.audit) else {
         let problem = Problem::new(format!("no record of {name} has the id `{id}`"));
         return Err(problem.help(format!("give the id that a record has in its {record_id}")));
     };

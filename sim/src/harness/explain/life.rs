@@ -6,10 +6,13 @@ use super::route::{Route, Subject};
 use super::shape::Shape;
 use super::wording::Event;
 use crate::harness::checks::named;
-use crate::harness::run_history::traffic::{About, Followed};
+use crate::harness::run_history::traffic::{About, Followed, Produced};
 use crate::harness::run_history::{ClusterHistory, Entry, Position, Recording, ServiceHistory, State};
 use kafka::collections::SharedSort;
+use simulator::history::accounts::audit::Audit;
 use simulator::language::grammar::step::expectation::Dataset;
+
+const LOST: &str = ", but LOST since";
 
 /// What has happened to one id.
 pub(crate) struct Life {
@@ -20,14 +23,14 @@ pub(crate) struct Life {
 
 impl Life {
     /// Returns `None` if no record and no request has the id, or the session does not say where records have theirs.
-    pub fn of(id: &str, cluster: &ClusterHistory) -> Option<Life> {
+    pub fn of(id: &str, cluster: &ClusterHistory, audit: &Audit) -> Option<Life> {
         let recording = cluster.recording.as_deref()?;
         let logs = cluster.service.iter().flat_map(|service| service.observed.logs.values());
         let mut entries: Vec<&Entry> =
             logs.flat_map(|log| &log.entries).filter(|it| it.id.as_deref() == Some(id)).collect();
         entries.shared_sort_by_key(|entry| entry.at);
         let Some(service) = cluster.service.as_ref().filter(|_| !entries.is_empty()) else {
-            return Life::of_requests(id, recording, cluster);
+            return Life::of_requests(id, recording, cluster, audit);
         };
         let explanation = Life::of_entries(id, &entries, service, cluster)?;
         Some(Life { explanation, places: entries.into_iter().map(place).collect() })
@@ -58,14 +61,20 @@ impl Life {
     }
 
     /// Follows an id that is known only from the Produce requests of real clients.
-    fn of_requests(id: &str, recording: &dyn Recording, cluster: &ClusterHistory) -> Option<Life> {
+    fn of_requests(
+        id: &str,
+        recording: &dyn Recording,
+        cluster: &ClusterHistory,
+        audit: &Audit,
+    ) -> Option<Life> {
         let mut traffic = recording.traffic(&Followed { id: id.into(), ..Followed::default() })?;
         let writes = traffic.writes(id);
         writes.first()?;
         let acknowledged = writes.iter().map(|write| traffic.produced(*write));
-        let places: Vec<_> =
-            acknowledged.filter_map(|it| Some((it.partition, it.base_offset? + it.index))).collect();
-        if let Some(first) = places.first() {
+        let places: Vec<_> = acknowledged
+            .filter_map(|it| Some(((it.partition, it.base_offset? + it.index), is_lost(it, audit))))
+            .collect();
+        if let Some((first, _)) = places.first() {
             traffic = recording.traffic(&Followed { place: Some(*first), ..traffic.followed })?;
         }
         let mut shown = traffic.select(|one| {
@@ -77,10 +86,23 @@ impl Life {
             explanation: Explanation::of_record(Account { shown, ..Account::default() }, &traffic, cluster),
             places: places
                 .into_iter()
-                .map(|at| format!("acknowledged for {}", position(Position::of_record(at))))
+                .map(|(at, is_lost)| {
+                    let state = if is_lost { LOST } else { "" };
+                    format!("acknowledged for {}{state}", position(Position::of_record(at)))
+                })
                 .collect(),
         })
     }
+}
+
+/// Returns whether the batch of an acknowledged write is lost. Another batch may have taken its offsets since.
+fn is_lost(write: &Produced, audit: &Audit) -> bool {
+    audit.losses().any(|(lost, _)| {
+        lost.partition == write.partition
+            && lost
+                .batch
+                .is_some_and(|batch| (Some(batch.base_offset), batch.crc) == (write.base_offset, write.crc))
+    })
 }
 
 fn position(position: Position) -> String {
@@ -94,7 +116,7 @@ fn place(entry: &Entry) -> String {
         State::Committed => "",
         State::Open => ", in an open transaction",
         State::Aborted => ", ABORTED",
-        State::Lost => ", but LOST since",
+        State::Lost => LOST,
         State::Unconfirmed => ", unconfirmed",
     };
     format!("in {}{state}", position(entry.position))

@@ -252,6 +252,19 @@ fn a_loss_is_viewed_explained_and_shrunk() {
 }
 
 #[test]
+fn a_followed_record_is_lost_only_if_its_batch_is() {
+    let directory = tempfile::tempdir().unwrap();
+    let (directory, server) = (directory.path(), Server::start(directory.path(), &["--record-id", "value"]));
+    server.lose_a_record();
+    server.call("POST /reset", "");
+    server.kill();
+    for (id, end) in [("kept", "at offset 0\n"), ("lost", "at offset 1, but LOST since\n")] {
+        let (text, _) = trial(directory, &format!("follow s.session {id} --cluster 1"), 0);
+        assert!(text.ends_with(end), "{text}");
+    }
+}
+
+#[test]
 fn a_loss_of_the_application_is_explained_and_shrunk_without_new_losses() {
     let directory = tempfile::tempdir().unwrap();
     let (directory, server) = (directory.path(), Server::start(directory.path(), &["--record-id", "value"]));
