@@ -8,7 +8,7 @@
 
 use super::timers::{await_voters, fetch_timeout};
 use super::{QuorumConfig, Voter};
-use crate::collections::{Collect, SharedSort};
+use crate::collections::{Collect, SharedSort, SortedSet};
 use crate::ids::{BrokerId, ConnectionId, DirectoryId, Offset};
 use crate::link::{Deadlines, Length, Timer, TimerKind};
 use crate::log::batch::RecordBatch;
@@ -73,7 +73,7 @@ pub struct LeaderState {
     /// before then.
     pub check_until: Time,
     /// The voters that have fetched since the check-quorum timer was last reset.
-    fetched: BTreeSet<BrokerId>,
+    fetched: SortedSet<BrokerId>,
     waiting: Vec<RecordBatch>,
     /// The time at which the quorum leader appends its buffered batches to the metadata log.
     drains_at: Time,
@@ -106,7 +106,7 @@ impl LeaderState {
             unheard: voters.iter().map(|voter| voter.id).filter(|id| *id != own).collect_btree_set(),
             tells_again_at: now + Micros(config.fetch_timeout.0 / 2),
             check_until: now + check_quorum_timeout(config),
-            fetched: BTreeSet::new(),
+            fetched: SortedSet::new(),
             waiting: Vec::new(),
             drains_at: Time::NEVER,
             next_offset: log_end,

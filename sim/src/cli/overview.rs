@@ -21,7 +21,8 @@ pub(super) fn parser() -> Command {
 }
 
 fn with_typed_name(command: Command) -> Command {
-    let Some(examples) = command.get_after_help().map(ToString::to_string) else { return command };
+    // The examples have no styles. `to_string` would search them for some, which takes milliseconds at each start.
+    let Some(examples) = command.get_after_help().map(|text| text.ansi().to_string()) else { return command };
     command.after_help(name::in_commands(&examples).into_owned())
 }
 

@@ -19,7 +19,7 @@ use kafka::log::compression::CompressionType;
 use std::borrow::Cow;
 use std::cell::RefCell;
 use std::sync::{Arc, OnceLock, Weak};
-use xxhash_rust::xxh3::xxh3_64;
+use xxhash_rust::xxh3::xxh3_128;
 
 /// The number of appends to a file that are stored and compressed together as one chunk. It is small for two reasons: a
 /// file's latest appends stay uncompressed until they fill a chunk, and reading one append decompresses its whole
@@ -182,7 +182,7 @@ thread_local! {
 /// The compressed file chunks that are in use, keyed by the hash of their bytes so that replicas can share them.
 #[derive(Default)]
 struct Pool {
-    known: SortedMap<u64, Weak<Packed>>,
+    known: SortedMap<u128, Weak<Packed>>,
     /// The number of entries at which the cache of compressed file chunks is next cleaned up. The cleanup removes the
     /// chunks that no file uses any more.
     full: usize,
@@ -190,14 +190,10 @@ struct Pool {
 
 impl Pool {
     /// Compresses a chunk of a simulated file. If another replica already has an identical compressed chunk, reuses
-    /// that one, because comparing bytes is much faster than compressing them.
+    /// that one. Among the chunks of a thread, a hash of 128 bits identifies the bytes.
     pub fn pack(&mut self, start: u64, bytes: &[u8], marks: Box<[Mark]>) -> Arc<Packed> {
-        let key = xxh3_64(bytes);
-        let is_same = |known: &Arc<Packed>| {
-            (known.start, known.length as usize) == (start, bytes.len())
-                && known.marks == marks
-                && known.bytes() == bytes
-        };
+        let key = xxh3_128(bytes);
+        let is_same = |known: &Arc<Packed>| known.start == start && known.marks == marks;
         if let Some(same) = self.known.get(&key).and_then(Weak::upgrade).filter(is_same) {
             return same;
         }
