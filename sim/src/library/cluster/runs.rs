@@ -30,6 +30,9 @@ struct Runs<'a, 't> {
     test: &'a mut Test<'t>,
     /// What the last run has needed. The next probably needs the same, and need not execute its first steps twice then.
     tracking: Tracking,
+    /// The started cluster of the seed whose failure is being shrunk. A later state cannot be copied, because it
+    /// includes that of the test's own code.
+    started: Option<DrivenRun<'a>>,
 }
 
 /// What two failures have in common if they count as the same.
@@ -65,7 +68,7 @@ pub fn run_seeds(
             eprintln!("trial: {}", harmless(&line));
         }
     };
-    let mut runs = Runs { start: &start, test, tracking: Tracking::default() };
+    let mut runs = Runs { start: &start, test, tracking: Tracking::default(), started: None };
     let mut has_own_consumer = false;
     let mut windows = Tally::default();
     let mut passed = 0;
@@ -105,11 +108,21 @@ fn notes_after(cluster: &Cluster<'_>) -> Vec<String> {
 }
 
 impl<'a> Runs<'a, '_> {
-    fn call(&mut self, seed: u64, prescribed: Option<Choices>) -> Result<(Cluster<'a>, Ending), Problem> {
-        let run = DrivenRun::start(&self.start.ready, seed, self.tracking).map_err(|error| match error {
+    /// Returns a cluster that has just started.
+    fn start(&self, seed: u64) -> Result<DrivenRun<'a>, Problem> {
+        if let Some(started) = &self.started
+            && (started.seed(), started.tracking()) == (seed, self.tracking)
+        {
+            return Ok(started.fork());
+        }
+        DrivenRun::start(&self.start.ready, seed, self.tracking).map_err(|error| match error {
             StepError::Invalid(problem) => problem,
             StepError::Unmet(unmet) => Problem::new(format!("with seed {seed}, {}", unmet.what)),
-        })?;
+        })
+    }
+
+    fn call(&mut self, seed: u64, prescribed: Option<Choices>) -> Result<(Cluster<'a>, Ending), Problem> {
+        let run = self.start(seed)?;
         let mut cluster = Cluster::new(run, self.start, Chooser::new(seed, prescribed));
         let ending = cluster.run_test(self.test);
         self.tracking = cluster.run.tracking();
@@ -151,6 +164,7 @@ impl<'a> Runs<'a, '_> {
             eprintln!("{}", harmless_page(text, false));
         }
         eprintln!("trial: seed {seed} fails; calling the test again with fewer faults and smaller numbers");
+        self.started = self.start(seed).ok();
         let hash = cluster.run.view().world.hash();
         let again =
             self.call_quietly(seed, None).filter(|again| again.cluster.run.view().world.hash() == hash);
