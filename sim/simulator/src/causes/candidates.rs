@@ -16,7 +16,9 @@
 //! 3. If several fixes each prevent the failure, the fix that leaves the run unchanged for the longest time is tested
 //!    first. The other fixes also change behaviour that is not at fault.
 
-use super::change::{Change, has_quorum, later, later_minor, later_releases, up_to_date, with_requests_of};
+use super::change::{
+    Change, has_quorum, in_groups, later, later_minor, later_releases, up_to_date, with_requests_of,
+};
 use super::evidence::Changes;
 use super::fixing_changes::FixingChanges;
 use super::flaws::KNOWN;
@@ -404,8 +406,8 @@ impl CauseSearch<'_> {
             group.len() == 1 || case.ready().is_err() || self.fails(&case, None)
         };
         let decides = |change: &&Change| self.fails(&without(std::slice::from_ref(change)), None);
-        let rules = of_release
-            .chunks(UNDONE_TOGETHER)
+        let rules = in_groups(&of_release, UNDONE_TOGETHER)
+            .into_iter()
             .filter(may_decide)
             .flatten()
             .filter(decides)

@@ -155,3 +155,19 @@ pub fn up_to_date(case: &Case, changes: &[Change]) -> Vec<Change> {
     let values = Rules::of(newest).values();
     changes.iter().filter(|change| values.contains(&(change.rule, change.to))).cloned().collect()
 }
+
+/// Divides changes into groups of at most `largest`, which are tried together. Two changes of one rule are in different
+/// groups, because the later one would hide the other.
+pub fn in_groups(changes: &[Change], largest: usize) -> Vec<&[Change]> {
+    let mut groups = Vec::new();
+    let mut start = 0;
+    for (index, change) in changes.iter().enumerate() {
+        let group = &changes[start..index];
+        if group.len() == largest || group.iter().any(|other| other.rule == change.rule) {
+            groups.push(group);
+            start = index;
+        }
+    }
+    groups.extend(Some(&changes[start..]).filter(|rest| !rest.is_empty()));
+    groups
+}

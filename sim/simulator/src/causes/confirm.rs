@@ -99,6 +99,7 @@ impl CauseSearch<'_> {
             Some(KNOWN.iter().fold(fixed, |fixed, known| known.prevented_in(&fixed).unwrap_or(fixed)))
         };
         let support = self.test(fix, &all_fixes);
+        tracing::debug!(is_confirmed = support.is_some(), "{} under other timing with {fix}", self.left[0]);
         self.tested.borrow_mut().push((fix.clone(), support.clone()));
         support
     }
@@ -263,7 +264,7 @@ impl CauseSearch<'_> {
     fn recurs_with_late_metadata(&self, fixed: &Case, all_fixes: &dyn Fn() -> Option<Case>) -> bool {
         let end = self.schedule.last().map_or(Time::ZERO, |(at, _)| *at);
         let before_first_step = |case: &Case| {
-            let going = Going { keep: Keep::FirstStep, ..Going::default() };
+            let going = Going { keep: Keep::BeforeStep(0), ..Going::default() };
             self.rerun(case, going, &mut |world: &World| world.now() <= end)?.forks.into_iter().next()
         };
         let fails = |case: &Case, start: &Fork, broker: NodeId| {

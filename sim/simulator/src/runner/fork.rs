@@ -35,7 +35,8 @@ use kafka::messages::list_partition_reassignments::OngoingReassignment;
 use kafka::time::{Micros, Time};
 use std::collections::{BTreeSet, VecDeque};
 
-/// The least number of events between two snapshots of [`Keep::Spaced`]. A snapshot costs as much as a hundred events.
+/// The least number of events between two snapshots of [`Keep::Spaced`]. Each snapshot makes the run copy every process
+/// that it changes afterwards.
 const LEAST_SPACING: u64 = 1_000;
 
 /// Selects when a simulation run saves snapshots of its state ([`Fork`]). The run can later be resumed from any of
@@ -51,8 +52,6 @@ pub enum Keep {
     Spaced,
     /// Keep only the snapshot before the step with this index.
     BeforeStep(usize),
-    /// Keep only the first of the snapshots of [`Keep::Steps`].
-    FirstStep,
     /// Keep only the last of the snapshots of [`Keep::Steps`].
     LastStep,
     /// Keep a snapshot of the run once every this many simulated events, but only while a scenario step is waiting.
@@ -206,11 +205,10 @@ impl<'a> Runner<'a> {
         self.story_lengths.push(self.world.recorder.entries().len());
         match self.keep {
             Keep::Steps => self.forks.push(self.fork()),
-            Keep::FirstStep if self.forks.is_empty() => self.forks.push(self.fork()),
             Keep::LastStep => self.forks = vec![self.fork()],
             Keep::BeforeStep(step) if step == self.at_step => self.forks.push(self.fork()),
             Keep::Spaced if self.is_far_from_last_fork() => self.forks.push(self.fork()),
-            Keep::FirstStep | Keep::BeforeStep(_) | Keep::Spaced | Keep::Nothing | Keep::Events(_) => {}
+            Keep::BeforeStep(_) | Keep::Spaced | Keep::Nothing | Keep::Events(_) => {}
         }
     }
 

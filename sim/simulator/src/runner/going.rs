@@ -83,7 +83,7 @@ pub struct Gone {
 ///
 /// # Panics
 /// If the fork does not fit the scenario (see [`Fork::is_valid_for`]).
-pub fn go<'a>(ready: &'a ValidScenario, era: &'a Era, seed: u64, going: Going<'a>) -> Gone {
+pub fn go(ready: &ValidScenario, era: &Era, seed: u64, going: Going<'_>) -> Gone {
     let Some(Continuing { copies, is_early }) = going.continuing else {
         return go_prepared(ready, era, seed, going, &|_| ());
     };
@@ -99,55 +99,43 @@ pub fn go<'a>(ready: &'a ValidScenario, era: &'a Era, seed: u64, going: Going<'a
     let is_exact =
         |fork: &Fork| !(fork.is_waiting() || may_end_early && fork.step == ready.scenario().steps.len());
     let start = copies.latest(&origin, &|fork| is_exact(fork) && is_early(fork));
-    let gone = go_prepared(ready, era, seed, going.starting_at(start.as_ref().map(|it| &it.fork)), &|_| ());
+    let gone = go_from(start.as_ref().map(|it| &it.fork), ready, era, seed, going, &|_| ());
     let is_new = |fork: &&Fork| is_exact(fork) && start.as_ref().is_none_or(|it| it.fork.step < fork.step);
     let new = gone.forks.iter().filter(is_new).map(|fork| RunCopy { fork: fork.clone(), notes: () });
     copies.add(origin, new.collect());
     gone
 }
 
-impl<'a> Going<'a> {
-    /// Returns the options for a run from a snapshot that lives less long than they do.
-    fn starting_at<'b>(self, from: Option<&'b Fork>) -> Going<'b>
-    where
-        'a: 'b,
-    {
-        let Going { record, count_notes, budget, forgiving, reseed, keep, onlooker, passes, .. } = self;
-        let onlooker = onlooker.map(|onlooker| onlooker as Onlooker<'b>);
-        Going {
-            record,
-            count_notes,
-            budget,
-            forgiving,
-            from,
-            continuing: None,
-            reseed,
-            keep,
-            onlooker,
-            passes,
-        }
-    }
+/// Like [`go`]. Calls `prepare` on the simulated cluster before its first event.
+pub(crate) fn go_prepared(
+    ready: &ValidScenario,
+    era: &Era,
+    seed: u64,
+    going: Going<'_>,
+    prepare: &dyn Fn(&mut World),
+) -> Gone {
+    go_from(going.from, ready, era, seed, going, prepare)
 }
 
-/// Like [`go`]. Calls `prepare` on the simulated cluster before its first event.
-pub(crate) fn go_prepared<'a>(
-    ready: &'a ValidScenario,
-    era: &'a Era,
+fn go_from(
+    from: Option<&Fork>,
+    ready: &ValidScenario,
+    era: &Era,
     seed: u64,
-    going: Going<'a>,
+    going: Going<'_>,
     prepare: &dyn Fn(&mut World),
 ) -> Gone {
     let steps = if going.reseed.is_some() { Steps::AfterSnapshot } else { Steps::OfScenario };
     in_progress::begin_run(ready, era, seed, steps);
     host(seed, || {
-        let mut runner = match going.from {
+        let mut runner = match from {
             Some(fork) => fork.clone().into_runner(ready, era),
             None => Runner::new(ready, era, seed, going.record),
         };
         let reused_events = runner.world.events();
         prepare(&mut runner.world);
         runner.budget = going.budget;
-        runner.onlooker = going.onlooker;
+        runner.onlooker = going.onlooker.map(|onlooker| onlooker as Onlooker<'_>);
         runner.early_end = going.passes.map(|passes| EarlyEnd { seed, passes });
         runner.forgiving = going.forgiving;
         runner.tracker = None;
@@ -160,7 +148,7 @@ pub(crate) fn go_prepared<'a>(
             runner.world.reseed(seed);
             runner.world.draw_ties();
         }
-        let stopped = match going.from {
+        let stopped = match from {
             Some(fork) => runner.rest(fork.step).err(),
             None => runner.whole(),
         };

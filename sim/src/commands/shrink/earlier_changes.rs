@@ -4,7 +4,7 @@
 //! Hardly any of them matter, so they are applied in groups first.
 
 use simulator::causes::case::Case;
-use simulator::causes::change::{Change, overrides};
+use simulator::causes::change::{Change, in_groups, overrides};
 use simulator::causes::failure::Failure;
 use simulator::runner::Budget;
 
@@ -20,25 +20,10 @@ pub(super) fn preventing<'a>(
     budget: Budget,
 ) -> impl Iterator<Item = &'a Change> {
     let fails = move |changes: &[Change]| case.with(&overrides(changes)).fails(failure, budget);
-    let suspects =
-        groups(changes).into_iter().filter(move |group| group.len() == 1 || fails(group) != Some(true));
+    let suspects = in_groups(changes, LARGEST_GROUP)
+        .into_iter()
+        .filter(move |group| group.len() == 1 || fails(group) != Some(true));
     suspects.flatten().filter(move |change| fails(std::slice::from_ref(change)) == Some(false))
-}
-
-/// Divides changes into groups. Two changes of one rule are in different groups, because the later one would hide the
-/// other.
-fn groups(changes: &[Change]) -> Vec<&[Change]> {
-    let mut groups = Vec::new();
-    let mut start = 0;
-    for (index, change) in changes.iter().enumerate() {
-        let group = &changes[start..index];
-        if group.len() == LARGEST_GROUP || group.iter().any(|other| other.rule == change.rule) {
-            groups.push(group);
-            start = index;
-        }
-    }
-    groups.extend(Some(&changes[start..]).filter(|rest| !rest.is_empty()));
-    groups
 }
 
 #[cfg(test)]
@@ -64,6 +49,6 @@ mod tests {
         let one_by_one = Vec::from_iter(changes.iter().filter(prevents));
         assert!(!one_by_one.is_empty());
         assert_eq!(Vec::from_iter(preventing(&changes, &case, &failure, budget)), one_by_one);
-        assert!(groups(&changes).len() * 5 < changes.len());
+        assert!(in_groups(&changes, LARGEST_GROUP).len() * 5 < changes.len());
     }
 }

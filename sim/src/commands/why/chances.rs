@@ -93,7 +93,7 @@ pub fn chances<C: Executor>(
         let going = Going { forgiving: true, budget, keep, onlooker: Some(onlooker), ..Going::default() };
         go(&ready, era_of(&ready), case.seed, going)
     };
-    let first = with_forks(Keep::FirstStep);
+    let first = with_forks(Keep::BeforeStep(0));
     // Estimate the probability of the failure only for points after cluster startup, because the printed report omits
     // the events of the startup.
     let from = first.forks.first().map_or(0, |fork| fork.world.events());

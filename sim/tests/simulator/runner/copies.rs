@@ -61,7 +61,7 @@ fn an_early_end_is_not_taken_for_the_whole_wait_or_the_reverse() {
     assert!(events(true) < events(false));
     for first_ends_early in [false, true] {
         let copies = Copies::default();
-        for keep in [Keep::FirstStep, Keep::LastStep] {
+        for keep in [Keep::BeforeStep(0), Keep::LastStep] {
             run(&case, Some(Continuing::nowhere(&copies)), keep, first_ends_early).unwrap();
         }
         assert!(saved_events(&case, &copies, !first_ends_early) > Some(0));

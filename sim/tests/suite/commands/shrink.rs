@@ -131,7 +131,7 @@ fn a_fork_continues_to_the_same_hash() {
                 go(&ready, era, seed, Going { keep: Keep::Steps, forgiving: true, ..Going::default() });
             assert_eq!(kept.forks.len(), ready.scenario().steps.len() + 1, "{name}");
             assert_eq!(kept.story_lengths.len(), kept.forks.len(), "{name}");
-            for (keep, step) in [(Keep::FirstStep, 0), (Keep::LastStep, ready.scenario().steps.len())] {
+            for (keep, step) in [(Keep::BeforeStep(0), 0), (Keep::LastStep, ready.scenario().steps.len())] {
                 let one = go(&ready, era, seed, Going { keep, forgiving: true, ..Going::default() });
                 assert_eq!(Vec::from_iter(one.forks.iter().map(|fork| fork.step)), [step], "{name}");
             }
