@@ -337,10 +337,6 @@ impl Consumer {
         if self.behaviour != behaviour {
             link::changed(|| Key::Application);
         }
-        // A step that makes the application faster is not the reason why it is too slow.
-        if behaviour.processing.per_record > self.behaviour.processing.per_record {
-            link::changed(|| Key::Setting("processing"));
-        }
         self.set_behaviour(behaviour);
         if let Some(member) = &mut self.member {
             member.application.change(self.behaviour.processing, now);

@@ -259,6 +259,11 @@ impl World {
         self.link_to_step(node, known.map(|setting| Key::Setting(setting.name)));
     }
 
+    /// Links the time that a consumer's application needs for a record to the current step.
+    pub(crate) fn link_processing(&mut self, node: NodeId) {
+        self.link_to_step(node, std::iter::once(Key::Setting("processing")));
+    }
+
     fn link_to_step(&mut self, node: NodeId, keys: impl Iterator<Item = Key>) {
         let (after, at) = (EventId(self.events().saturating_sub(1)), self.now());
         let Some(Linking { links, .. }) = self.linking.as_deref_mut() else { return };

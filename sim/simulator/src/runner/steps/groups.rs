@@ -107,7 +107,13 @@ impl Act<Process> for verb::Process {
             1 => format!("{consumers} now {processes_and_commits_this_way}"),
             _ => format!("each of {consumers} now {processes_and_commits_this_way}"),
         });
-        wanted.into_iter().for_each(|(node, wanted)| run.process(node, wanted));
+        for (node, wanted) in wanted {
+            // A step that makes an application faster is not the reason why it is too slow.
+            if wanted.per_record > run.applications.does(node).per_record {
+                run.world.link_processing(node);
+            }
+            run.process(node, wanted);
+        }
         Ok(())
     }
 
